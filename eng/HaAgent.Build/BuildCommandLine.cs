@@ -121,6 +121,7 @@ internal static class BuildCommandLine
         soak.Add(
             CreateFixedVerb("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers)
         );
+        soak.Add(CreateOverloadVerb(suites));
         return soak;
 
         Command CreateFixedVerb(string name, string description, TestSuite suite) =>
@@ -141,6 +142,22 @@ internal static class BuildCommandLine
                 suites.SoakAsync(suite(result.GetValue(count), result.GetValue(seed) ?? Random.Shared.Next(32768)))
             );
         }
+    }
+
+    private static Command CreateOverloadVerb(SuiteVerbs suites)
+    {
+        var minutes = new Argument<int>("minutes") { Description = "The duration.", DefaultValueFactory = _ => 20 };
+        var timeout = new Argument<int>("timeout")
+        {
+            Description = "haagent.unwritable_timeout in seconds.",
+            DefaultValueFactory = _ => 30,
+        };
+        var command = CreateVerb("overload", "False failovers of an overloaded primary. Needs root.");
+        command.Add(minutes);
+        command.Add(timeout);
+        return command.WithAction(result =>
+            suites.SoakAsync(SoakSuites.Overload(result.GetValue(minutes), result.GetValue(timeout)))
+        );
     }
 
     private static Command CreateBenchVerb(ProgramVerbs programs)

@@ -14,6 +14,7 @@ public static unsafe partial class Libc
     public const int O_NONBLOCK = 0x800;
     public const int O_DIRECTORY = 0x10000;
     public const int O_CLOEXEC = 0x80000;
+    public const int O_TMPFILE = 0x400000 | O_DIRECTORY;
 
     // The origin for lseek(2).
     public const int SEEK_SET = 0;
@@ -55,6 +56,18 @@ public static unsafe partial class Libc
     /// <summary>Flushes a file or directory to disk. See fsync(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int fsync(int descriptor);
+
+    /// <summary>fallocate(2). Returns 0, or -1 on failure.</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int fallocate(int descriptor, int mode, long offset, long length);
+
+    /// <summary>pwrite(2). Returns the number of bytes written, or -1 on failure.</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial nint pwrite(int descriptor, ReadOnlySpan<byte> buffer, nuint size, long offset);
+
+    /// <summary>unlink(2). Returns 0, or -1 on failure.</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int unlink(string path);
 
     /// <summary>Acquires or releases an advisory lock on a file. See flock(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]

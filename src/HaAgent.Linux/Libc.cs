@@ -19,8 +19,15 @@ public static partial class Libc
 
     // Error numbers; see errno(3).
     public const int ESRCH = 3;
+    public const int EIO = 5;
     public const int EAGAIN = 11;
     public const int EEXIST = 17;
+    public const int ENOSPC = 28;
+    public const int EROFS = 30;
+    public const int EOPNOTSUPP = 95;
+    public const int ESTALE = 116;
+    public const int EUCLEAN = 117;
+    public const int EDQUOT = 122;
 
     /// <summary>Makes a system call for which older versions of glibc have no wrapper. See syscall(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]

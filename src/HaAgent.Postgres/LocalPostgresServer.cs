@@ -46,6 +46,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly ServerContext _context;
     private readonly ParameterCatalogCache _catalogs;
     private readonly ServerMonitor _monitor;
+    private readonly WriteProbe _writeProbe;
     private readonly PostmasterStarter _starter;
     private readonly ConfigurationApplier _applier;
     private readonly SyncStandbyNamesUpdater _syncStandbyNamesUpdater;
@@ -66,6 +67,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         _context = context;
         _catalogs = new ParameterCatalogCache(context.Binary, context.DataDirectory);
         _monitor = new ServerMonitor(context);
+        _writeProbe = new WriteProbe(context, _monitor);
         var planner = new FilePlanner(context);
         _starter = new PostmasterStarter(context, _monitor, _catalogs, planner);
         _applier = new ConfigurationApplier(context, _catalogs, planner);
@@ -171,6 +173,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
         _monitor.ProbeAsync(deadline, cancellationToken);
 
+    public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.Run(() => _writeProbe.RunAsync(deadline));
+
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));
 
@@ -198,7 +202,19 @@ public sealed class LocalPostgresServer : IPostgresServer
     public void Kill()
     {
         PgLog.Killing(_context.PostmasterLog, _context.DataDirectory);
-        _context.Postmaster.Kill();
+        var process = _context.Postmaster.Process;
+        if (_context.Postmaster.Kill() && process is ServerProcess.Running)
+        {
+            _context.Readings.Update(before =>
+                before.Process == process
+                    ? before with
+                    {
+                        IsKilled = true,
+                        Sql = new SqlReading.Unknown("PostgreSQL was killed"),
+                    }
+                    : before
+            );
+        }
     }
 
     public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>
@@ -356,6 +372,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     public async ValueTask DisposeAsync()
     {
         _divergedWalSaver.Dispose();
+        _writeProbe.Dispose();
         await _monitor.DisposeAsync().ConfigureAwait(false);
         _context.Dispose();
     }

@@ -183,6 +183,21 @@ internal sealed class Given
             }
         );
 
+    /// <summary>Adds a fault that the write probe has found in each of the last rounds.</summary>
+    public Given WithWriteFault(WriteFault fault, int seconds = 30)
+    {
+        var result = fault is WriteFault.NoResponse or WriteFault.WalStalled
+            ? new WriteProbeResult(WriteFault.None, fault)
+            : new WriteProbeResult(fault, WriteFault.None);
+        return WithState(state =>
+            Enumerable.Repeat(new WritesProbed(result), seconds).Aggregate(state, (s, probed) => s.Apply(probed))
+        );
+    }
+
+    /// <summary>Marks the server as killed, with processes that cannot exit.</summary>
+    public Given Killed() =>
+        NotResponding().With(view => view with { Postgres = view.Postgres with { IsKilled = true } });
+
     public Given StartingUp() =>
         With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Rejecting(view.At) } });
 

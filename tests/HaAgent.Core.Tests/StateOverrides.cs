@@ -264,6 +264,11 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.IsShutdownRequested), value);
     }
+    public VoluntaryFailover? LastVoluntaryFailover
+    {
+        set => Set(nameof(NodeState.LastVoluntaryFailover), value);
+    }
+
     public bool IsNameTaken
     {
         set => Set(nameof(NodeState.IsNameTaken), value);

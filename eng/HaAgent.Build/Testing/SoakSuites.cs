@@ -18,6 +18,11 @@ internal static class SoakSuites
     public static TestSuite Switchovers { get; } =
         SelectTests("SynchronousSwitchoverSoakTests.").WithArguments("-explicit", "only");
 
+    public static TestSuite Overload(int minutes, int timeoutSeconds) =>
+        SelectTests("OverloadedPrimarySoakTests.")
+            .WithArguments("-explicit", "only")
+            .WithVariable("HAAGENT_OVERLOAD", $"{minutes},{timeoutSeconds}");
+
     public static TestSuite Faults(int count, int seed) =>
         SelectTests("SynchronousLeaderFaultTests.").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 

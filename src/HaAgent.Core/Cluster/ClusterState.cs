@@ -58,6 +58,9 @@ public sealed record ClusterState
 
     public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
 
+    /// <summary>The version of <c>/haagent/voluntary_failover</c>; see <see cref="VoluntaryFailover"/>.</summary>
+    public DcsVersion VoluntaryFailoverVersion { get; init; }
+
     /// <summary>
     /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.
     /// </summary>

@@ -150,6 +150,7 @@ public enum DcsRecord
     RecreatedSlots,
     Failsafe,
     Timelines,
+    VoluntaryFailover,
 }
 
 /// <summary>The kinds of change that <see cref="IDcs.Changed"/> reports.</summary>

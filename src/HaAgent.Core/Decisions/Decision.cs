@@ -49,7 +49,11 @@ public abstract record Decision
     /// <summary>Release the leader lock.</summary>
     /// <param name="FinalPosition">The LSN to write as <c>optime</c> before the release, if known.</param>
     /// <param name="AbstainFor">How long this node then abstains from the election.</param>
-    public sealed record ReleaseLock(Lsn FinalPosition, TimeSpan AbstainFor, Reason Reason) : Decision(Reason);
+    public sealed record ReleaseLock(Lsn FinalPosition, TimeSpan AbstainFor, Reason Reason) : Decision(Reason)
+    {
+        /// <summary>Whether to record a <see cref="VoluntaryFailover"/>, which starts the minimum interval.</summary>
+        public bool IsVoluntary { get; init; }
+    }
 
     /// <summary>Query the role and WAL position of other members through their REST API.</summary>
     public sealed record PollPeers(ImmutableArray<PeerAddress> Peers, TimeSpan Timeout, Reason Reason)
@@ -78,6 +82,9 @@ public abstract record Decision
         /// <summary>The multi-step operation, such as a restart, that starts with this job; null if none.</summary>
         public Operation? NewOperation { get; init; }
     }
+
+    /// <summary>Send SIGKILL to a hung server, so that the job that is stopping it can end.</summary>
+    public sealed record KillServer(Reason Reason) : Decision(Reason);
 
     /// <summary>Cancel the running job.</summary>
     public sealed record CancelJob(long JobId, Reason Reason) : Decision(Reason);

@@ -6,6 +6,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
@@ -275,7 +276,24 @@ internal sealed class DcsEffects(
 
     private async Task WriteFinalRecordsAsync(NodeView view, Decision.ReleaseLock release)
     {
-        if (HistoryTask.GetIfDueBeforeRelease(view) is { } dueHistory)
+        if (release.IsVoluntary)
+        {
+            var value = VoluntaryFailover.Write(view.Self);
+            LogIfNotWritten(
+                "voluntary failover",
+                await dcs.WriteAsync(
+                    DcsRecord.VoluntaryFailover,
+                    value,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+            );
+        }
+
+        // The history is read from pg_wal, so a hung disk would block the release.
+        var isDiskHung = view.State.WriteHealth.Fault == WriteFault.DiskHung;
+        if (!isDiskHung && HistoryTask.GetIfDueBeforeRelease(view) is { } dueHistory)
         {
             var (historyOutcome, timelinesOutcome) = await history.WriteAsync(
                 view,

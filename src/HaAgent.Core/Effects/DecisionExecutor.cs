@@ -18,6 +18,8 @@ internal sealed class DecisionExecutor(
     LoopServices loop
 )
 {
+    private static readonly TimeSpan FaultyCheckpointTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>
     /// Starts executing a decision and returns without waiting. The result arrives later as an event that wakes the
     /// event loop.
@@ -46,6 +48,9 @@ internal sealed class DecisionExecutor(
                 break;
             case Decision.Fence fence:
                 Fence(view, fence);
+                break;
+            case Decision.KillServer:
+                KillServer(view);
                 break;
             case Decision.ResolveScheduledRestart schedule:
                 ResolveScheduledRestart(view, schedule);
@@ -136,6 +141,17 @@ internal sealed class DecisionExecutor(
         }
     }
 
+    private void KillServer(NodeView view)
+    {
+        if (view.Job is { Spec: JobSpec.StopForHandover })
+        {
+            loop.Node.Apply(new StepDownStarted(view.At));
+        }
+
+        loop.Node.Apply(new HungServerKilled(view.At));
+        fenceEscalation.Kill();
+    }
+
     private void Fence(NodeView view, Decision.Fence fence)
     {
         if (view.Job is { } job)
@@ -144,11 +160,18 @@ internal sealed class DecisionExecutor(
         }
 
         var hasStartTimedOut = fence.Reason.Id == ReasonId.StartTimedOut;
+        var isSteppingDown = fence.Reason.Id == ReasonId.WriteFaultTimedOut;
+        if (isSteppingDown)
+        {
+            loop.Node.Apply(new StepDownStarted(view.At));
+        }
 
-        // After a start timeout, a stalled promotion, or a lease that is about to expire, the lease can still be
-        // renewed and reused. In all other cases the lease must not be reused.
+        // After a start timeout, a write fault, a stalled promotion, or a lease that is about to expire, the lease can
+        // still be renewed and reused. In all other cases the lease must not be reused.
         var mayKeepLease =
-            hasStartTimedOut || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
+            hasStartTimedOut
+            || isSteppingDown
+            || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
         if (fence.Reason.Id == ReasonId.PromotionStalled)
         {
             loop.Node.Apply(new PromotionStalled());
@@ -160,7 +183,9 @@ internal sealed class DecisionExecutor(
 
     private async Task FenceAsync(NodeView view, Instant deadline, bool mayKeepLease)
     {
-        await fenceEscalation.RunAsync(deadline, CancellationToken.None);
+        // The lock is released only after fencing, so do not wait long for a checkpoint on a faulty disk.
+        TimeSpan? checkpointTimeout = view.State.WriteHealth.HasFault ? FaultyCheckpointTimeout : null;
+        await fenceEscalation.RunAsync(deadline, CancellationToken.None, checkpointTimeout);
         loop.Node.ApplyAndWake(new FenceEnded(view.IsDcsUnavailable(), mayKeepLease, Instant.Now(loop.Clock)));
     }
 

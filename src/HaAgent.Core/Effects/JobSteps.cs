@@ -38,6 +38,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
+    /// How long a shutdown may make no progress if <c>primary_stop_timeout</c> is not set. This is longer than the
+    /// default <c>wal_sender_timeout</c>, after which PostgreSQL itself stops waiting for a replica.
+    /// </summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(70);
+
+    /// <summary>Replaces <see cref="StallTimeout"/> in a manual failover, which needs no clean shutdown.</summary>
+    private static readonly TimeSpan FailoverStallTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>
     /// During a restart, how long to wait for the archiver and the WAL senders after the shutdown checkpoint.
     /// </summary>
     private static readonly TimeSpan RestartExitTimeout = TimeSpan.FromSeconds(5);
@@ -219,14 +228,18 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         // A shutdown cannot be undone, so the remaining waits ignore cancellation.
         setPhase("stopping");
         var startedAt = Now;
-        var deadline = stop.Timeout is { } timeout ? startedAt + timeout : Instant.Never;
+        var deadline = new ShutdownDeadline(
+            startedAt,
+            stop.Timeout,
+            stop.IsManualFailover ? FailoverStallTimeout : StallTimeout
+        );
         postgres.Signal(StopMode.Fast);
-        while (Now < deadline)
+        while (Now < deadline.At)
         {
             if (
                 await postgres.WaitForControlStateAsync(
                     [ControlState.ShutDown],
-                    Instant.Min(Now + PollInterval, deadline),
+                    Instant.Min(Now + PollInterval, deadline.At),
                     CancellationToken.None
                 )
             )
@@ -241,10 +254,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 );
             }
 
-            reportSlowStop(
-                Now - startedAt,
-                await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
-            );
+            var waitsFor = await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None);
+            deadline.Update(waitsFor, Now);
+            reportSlowStop(Now - startedAt, waitsFor);
 
             // Terminating hung WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts
             // as primary. When the agent is exiting, the lock is released even if the replicas lack WAL, so give the
@@ -265,9 +277,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
         return await StopImmediatelyAsync(CancellationToken.None) is JobResult.Failed failed
             ? failed
-            : new JobResult.Failed(
-                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Timeout?.TotalSeconds:0} s) and was shut down in immediate mode"
-            );
+            : new JobResult.Failed($"PostgreSQL {deadline.Description} and was shut down in immediate mode");
     }
 
     /// <summary>Stops the server for a restart.</summary>
@@ -293,12 +303,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         // A shutdown cannot be undone, so the remaining waits ignore cancellation.
         setPhase("stopping");
         var startedAt = Now;
-        var deadline = stop.Timeout is { } timeout ? startedAt + timeout : Instant.Never;
+        var deadline = new ShutdownDeadline(startedAt, stop.Timeout, StallTimeout);
         postgres.Signal(StopMode.Fast);
         while (
             !await postgres.WaitForControlStateAsync(
                 [ControlState.ShutDown, ControlState.ShutDownInRecovery],
-                Instant.Min(Now + PollInterval, deadline),
+                Instant.Min(Now + PollInterval, deadline.At),
                 CancellationToken.None
             )
         )
@@ -308,15 +318,14 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 return new JobResult.Done();
             }
 
-            if (Now >= deadline)
+            if (Now >= deadline.At)
             {
                 return await StopImmediatelyAsync(CancellationToken.None);
             }
 
-            reportSlowStop(
-                Now - startedAt,
-                await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
-            );
+            var waitsFor = await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None);
+            deadline.Update(waitsFor, Now);
+            reportSlowStop(Now - startedAt, waitsFor);
             await postgres.TerminateHungWalSendersAsync(keepLast: false, CancellationToken.None);
         }
 

@@ -105,7 +105,8 @@ internal static class CandidateRanking
                 return new RankingResult(RankingVerdict.AnotherIsAhead, reading.Name, peer.Position);
             }
 
-            if (!peer.Position.IsKnown || peer.Position != position.Lsn || reading.Name == formerLeader)
+            var yieldsAtEqualPosition = reading.Name == formerLeader || peer.HasWriteFault;
+            if (!peer.Position.IsKnown || peer.Position != position.Lsn || yieldsAtEqualPosition)
             {
                 continue;
             }
@@ -142,7 +143,7 @@ internal static class CandidateRanking
     )
     {
         if (
-            reading?.Response is not PeerResponse.Answered { InRecovery: true } peer
+            reading?.Response is not PeerResponse.Answered { InRecovery: true, HasWriteFault: false } peer
             || peer.Tags.NoFailover
             || peer.WatchdogFailed
         )

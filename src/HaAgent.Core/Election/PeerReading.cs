@@ -50,6 +50,9 @@ public abstract record PeerResponse
         /// <summary>Whether the member's WAL receiver is streaming.</summary>
         public bool IsStreaming { get; init; }
 
+        /// <summary>Whether the member's write probe fails. Always false if the member runs Patroni.</summary>
+        public bool HasWriteFault { get; init; }
+
         /// <summary>
         /// The timeline of the last leader that the member knows of; null if the member runs Patroni.
         /// </summary>

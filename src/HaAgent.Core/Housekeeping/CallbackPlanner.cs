@@ -48,7 +48,9 @@ internal static class CallbackPlanner
                 : (reported, null);
         }
 
-        return reported is null or { Pid: 0 } || view.IsRunning()
+        // Report a killed server as stopped even if it cannot exit, so that the scripts remove its virtual IP address.
+        var isBlockedAfterKill = view.IsKilled() && !view.State.Server.IsBeingFenced && !view.HasLease();
+        return reported is null or { Pid: 0 } || (view.IsRunning() && !isBlockedAfterKill)
             ? (reported, null)
             : PlanForStoppedServer(view, reported);
     }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
 using HaAgent.Core.Threading;
 
 namespace HaAgent.Core.Housekeeping;
@@ -20,6 +21,7 @@ internal static class HousekeepingPlanner
         ("the check of the failsafe record", FailsafeRecordTask.GetIfDue),
         ("the check of the history record", (view, _) => HistoryTask.GetIfDue(view)),
         ("the check of the record of recreated slots", (view, _) => RecreatedSlotsTask.GetIfDue(view)),
+        ("the check of the last voluntary failover", (view, _) => GetVoluntaryFailoverDeletionIfDue(view)),
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
         ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
         ("the check of the replication slots", (view, _) => SlotsTask.GetIfDue(view)),
@@ -45,7 +47,7 @@ internal static class HousekeepingPlanner
         {
             try
             {
-                if (getIfDue(view, identity) is { } task)
+                if (getIfDue(view, identity) is { } task && !WouldHang(view, task))
                 {
                     tasks.Add(task);
                 }
@@ -58,6 +60,19 @@ internal static class HousekeepingPlanner
 
         return tasks.ToImmutable();
     }
+
+    /// <summary>
+    /// Returns whether the task needs a server or a disk that hangs. Waiting for its timeout would delay the member
+    /// record, which reports the problem.
+    /// </summary>
+    private static bool WouldHang(NodeView view, HousekeepingTask task) =>
+        task is HousekeepingTask.ApplyConfiguration or HousekeepingTask.ChangeSlots or HousekeepingTask.ResumeReplay
+        && view.State.WriteHealth.Fault.IsHang();
+
+    private static HousekeepingTask.DeleteVoluntaryFailover? GetVoluntaryFailoverDeletionIfDue(NodeView view) =>
+        view.HoldsLock() && view.State.LastVoluntaryFailover is { } last && !StepDownPolicy.IsTooSoon(view)
+            ? new HousekeepingTask.DeleteVoluntaryFailover(last.Version)
+            : null;
 
     private static HousekeepingTask.Checkpoint? GetCheckpointIfDue(NodeView view) =>
         view.State.Housekeeping.Checkpoint == CheckpointState.Due && view.Sql() is { InRecovery: false }

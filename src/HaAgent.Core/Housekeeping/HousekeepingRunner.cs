@@ -6,6 +6,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Housekeeping;
@@ -36,9 +37,15 @@ internal sealed class HousekeepingRunner(
     /// </summary>
     private static readonly TimeSpan PausedReplayCheckInterval = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a round waits for a task to end after the task has timed out.</summary>
+    private static readonly TimeSpan CancellationGrace = TimeSpan.FromMilliseconds(100);
+
     private readonly HistoryPublisher _history = new(dcs, postgres);
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
     private readonly RepeatFilter _failures = new(loop.Clock, LogLevel.Warning, TimeSpan.FromMinutes(5));
+
+    /// <summary>The names of the tasks that are running, including those that have outlasted their round.</summary>
+    private readonly HashSet<string> _unfinished = new(StringComparer.Ordinal);
     private bool _isRunning;
 
     /// <summary>
@@ -53,7 +60,9 @@ internal sealed class HousekeepingRunner(
             return false;
         }
 
-        tasks = tasks.RemoveAll(task => _notBefore.TryGetValue(task.Name, out var at) && view.At < at);
+        tasks = tasks.RemoveAll(task =>
+            _unfinished.Contains(task.Name) || (_notBefore.TryGetValue(task.Name, out var at) && view.At < at)
+        );
         if (!tasks.IsEmpty)
         {
             _isRunning = true;
@@ -69,10 +78,13 @@ internal sealed class HousekeepingRunner(
         {
             foreach (var task in tasks)
             {
-                if (!await loop.Faults.RunAsync(task.Name, () => RunWithTimeoutAsync(view, task)))
-                {
-                    RetryAfter(task, loop.Faults.GetBackoff(task.Name));
-                }
+                // A task that is blocked on a hung disk ignores its timeout. The round must continue without it.
+                var ended = new WakeUp();
+                loop.Background.Track(RunAndNotifyAsync(view, task, ended));
+                await ended.SleepAsync(
+                    loop.Clock,
+                    Instant.Now(loop.Clock) + GetTaskTimeout(view.Settings) + CancellationGrace
+                );
             }
         }
         finally
@@ -89,6 +101,18 @@ internal sealed class HousekeepingRunner(
     /// two tasks can time out before the session expires.
     /// </summary>
     internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
+
+    private async Task RunAndNotifyAsync(NodeView view, HousekeepingTask task, WakeUp ended)
+    {
+        _unfinished.Add(task.Name);
+        if (!await loop.Faults.RunAsync(task.Name, () => RunWithTimeoutAsync(view, task)))
+        {
+            RetryAfter(task, loop.Faults.GetBackoff(task.Name));
+        }
+
+        _unfinished.Remove(task.Name);
+        ended.Set();
+    }
 
     private async Task RunWithTimeoutAsync(NodeView view, HousekeepingTask task)
     {
@@ -131,6 +155,9 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.RepairRecreatedSlotsRecord repair:
                 await RepairRecreatedSlotsRecordAsync(repair, deadline, cancellationToken);
+                break;
+            case HousekeepingTask.DeleteVoluntaryFailover delete:
+                await DeleteVoluntaryFailoverAsync(delete, deadline, cancellationToken);
                 break;
             case HousekeepingTask.ApplyConfiguration apply:
                 await ApplyConfigurationAsync(view, apply, cancellationToken);
@@ -206,6 +233,26 @@ internal sealed class HousekeepingRunner(
         );
         HandleResult(task, outcome);
         loop.Node.Apply(new FailsafeListWriteEnded(outcome == WriteOutcome.Written ? task.Members : null));
+    }
+
+    private async Task DeleteVoluntaryFailoverAsync(
+        HousekeepingTask.DeleteVoluntaryFailover task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        // The task stays due until the snapshot shows the deletion.
+        _notBefore[task.Name] = Instant.Now(loop.Clock) + LongRetryDelay;
+        HandleResult(
+            task,
+            await dcs.WriteIfLeaderAsync(
+                DcsRecord.VoluntaryFailover,
+                value: null,
+                task.ExpectedVersion,
+                deadline,
+                cancellationToken
+            )
+        );
     }
 
     private async Task WriteHistoryAsync(

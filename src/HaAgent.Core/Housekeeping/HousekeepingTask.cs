@@ -35,6 +35,10 @@ internal abstract record HousekeepingTask(string Name)
     public sealed record RepairRecreatedSlotsRecord(string Json, DcsVersion ExpectedVersion)
         : HousekeepingTask("record of recreated slots");
 
+    /// <summary>Deletes the record of a voluntary failover after the minimum interval has passed.</summary>
+    public sealed record DeleteVoluntaryFailover(DcsVersion ExpectedVersion)
+        : HousekeepingTask("record of the voluntary failover");
+
     public sealed record ApplyConfiguration(ApplyPlan Plan, AppliedConfiguration Applied)
         : HousekeepingTask("PostgreSQL configuration");
 

@@ -23,6 +23,7 @@ internal static class NodeProblem
     /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
     public static string? Describe(NodeView view) =>
         FindDataSafetyProblem(view)
+        ?? FindWriteFault(view)
         ?? PromotionDeadline.DescribeProblem(view)
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
@@ -45,6 +46,11 @@ internal static class NodeProblem
             ? $"{problem}; that name cannot be a synchronous standby"
             : null;
     }
+
+    private static string? FindWriteFault(NodeView view) =>
+        StepDownPolicy.Describe(view) is { } reason
+            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
+            : null;
 
     private static string? FindElectionBlocker(NodeView view)
     {

@@ -34,8 +34,19 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// <summary>How long a server without client backends may take to finish its shutdown checkpoint.</summary>
     private static readonly TimeSpan ShutdownCheckpointTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Fences the server and completes when the postmaster has exited.</summary>
-    public async Task RunAsync(Instant deadline, CancellationToken cancellationToken)
+    /// <summary>How long to wait for killed processes to exit before they are considered blocked on the disk.</summary>
+    private static readonly TimeSpan KilledExitTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// Fences the server. Completes when the postmaster has exited, or when SIGKILL is pending for all processes that
+    /// cannot exit.
+    /// </summary>
+    /// <param name="checkpointTimeout">Replaces <see cref="ShutdownCheckpointTimeout"/> if it is not null.</param>
+    public async Task RunAsync(
+        Instant deadline,
+        CancellationToken cancellationToken,
+        TimeSpan? checkpointTimeout = null
+    )
     {
         var startedAt = Instant.Now(clock);
         var remaining = deadline - startedAt;
@@ -51,7 +62,12 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
 
             // No client backend can start any more, so the rest of the shutdown does not need the lease guard.
             guard.TryDisarm(requireNoServerProcesses: false);
-            if (await HasExitedByAsync(Instant.Now(clock) + ShutdownCheckpointTimeout, cancellationToken))
+            if (
+                await HasExitedByAsync(
+                    Instant.Now(clock) + (checkpointTimeout ?? ShutdownCheckpointTimeout),
+                    cancellationToken
+                )
+            )
             {
                 return;
             }
@@ -70,12 +86,22 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         }
 
         LeadershipLog.Killing(logger, (Instant.Now(clock) - startedAt).TotalSeconds);
+        var blockedAt = Instant.Now(clock) + KilledExitTimeout;
         do
         {
+            if (Instant.Now(clock) >= blockedAt && postgres.Latest.IsKilled)
+            {
+                LeadershipLog.KilledProcessesRemain(logger);
+                return;
+            }
+
             postgres.Kill();
         } while (!await HasExitedByAsync(Instant.Now(clock) + KillInterval, cancellationToken));
         guard.TryDisarm(requireNoServerProcesses: true);
     }
+
+    /// <summary>Goes directly to the last step, SIGKILL, and does not wait for the result.</summary>
+    public void Kill() => postgres.Kill();
 
     private Task<bool> HasExitedByAsync(Instant limit, CancellationToken cancellationToken) =>
         WaitUntilAsync(limit, until => postgres.WaitForExitAsync(until, cancellationToken));

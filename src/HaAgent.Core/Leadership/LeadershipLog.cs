@@ -21,4 +21,11 @@ internal static partial class LeadershipLog
         Message = "PostgreSQL did not stop within {Took:0.000} s: killing its processes"
     )]
     public static partial void Killing(ILogger logger, double took);
+
+    [LoggerMessage(
+        EventId = 2700,
+        Level = LogLevel.Error,
+        Message = "Fenced by SIGKILL: some processes are blocked in the kernel, but they can no longer acknowledge a commit"
+    )]
+    public static partial void KilledProcessesRemain(ILogger logger);
 }

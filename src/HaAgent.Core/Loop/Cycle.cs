@@ -273,21 +273,24 @@ internal sealed class Cycle(
     /// </summary>
     private static LogLevel GetLevel(Decision decision) =>
         decision
-            is Decision.ReleaseLock
-            {
-                Reason.Id: ReasonId.FailoverAfterCrash
-                    or ReasonId.CrashHandoverConfirmed
-                    or ReasonId.StartFailedAsLeader
-                    or ReasonId.StartTimedOut
-                    or ReasonId.PromotionFailed
-                    or ReasonId.PrePromoteFailed
-                    or ReasonId.GuardFired
-                    or ReasonId.GuardUnavailable
-                    or ReasonId.WatchdogUnusable
-                    or ReasonId.DirectoryEmptyWhileLeading
-                    or ReasonId.DirectoryInvalidWhileLeading
-                    or ReasonId.DirectoryReplacedWhileLeading
-            }
+            is Decision.KillServer
+                or Decision.ReleaseLock
+                {
+                    Reason.Id: ReasonId.FailoverAfterCrash
+                        or ReasonId.CrashHandoverConfirmed
+                        or ReasonId.SteppedDown
+                        or ReasonId.KilledProcessesRemain
+                        or ReasonId.StartFailedAsLeader
+                        or ReasonId.StartTimedOut
+                        or ReasonId.PromotionFailed
+                        or ReasonId.PrePromoteFailed
+                        or ReasonId.GuardFired
+                        or ReasonId.GuardUnavailable
+                        or ReasonId.WatchdogUnusable
+                        or ReasonId.DirectoryEmptyWhileLeading
+                        or ReasonId.DirectoryInvalidWhileLeading
+                        or ReasonId.DirectoryReplacedWhileLeading
+                }
             ? LogLevel.Warning
             : LogLevel.Information;
 
@@ -298,6 +301,8 @@ internal sealed class Cycle(
                 or ReasonId.JobRunning
                 or ReasonId.HandoverAwaitsCandidate
                 or ReasonId.HandoverPollingCandidates
+                or ReasonId.WriteFaultPollingCandidates
+                or ReasonId.SteppingDown
                 or ReasonId.WaitingForPeers
                 or ReasonId.RequestingFailsafe
                 or ReasonId.FailsafeAcknowledged;

@@ -50,6 +50,15 @@ public static class Decider
             OnFailure = RuleFailure.Skip,
         },
         new(
+            "Write faults",
+            "Evaluated in every iteration, these rules stop a server that hangs or cannot take writes, and fail over.",
+            _ => true,
+            WriteFaultRules.All
+        )
+        {
+            OnFailure = RuleFailure.Skip,
+        },
+        new(
             "Handover during archiving",
             "These rules hand over the leader lock while an exiting agent waits for the WAL archiver.",
             HandoverRules.IsWaitingForArchiver,
@@ -120,8 +129,8 @@ public static class Decider
         ),
         new(
             "Running primary",
-            "These rules apply when PostgreSQL runs as primary.",
-            view => view.IsPrimary() && (!view.IsStartingUp() || view.IsPaused()),
+            "These rules apply when PostgreSQL runs as primary, or when the leader's server hangs in an unknown role.",
+            view => (view.IsPrimary() && (!view.IsStartingUp() || view.IsPaused())) || IsHungLeader(view),
             PrimaryRules.All
         ),
         new(
@@ -189,6 +198,13 @@ public static class Decider
             RuleFailure.Wait => !view.State.IsShutdownRequested && (!view.HasLeaderKey() || RunsAsLeader(view)),
             _ => false,
         };
+
+    /// <summary>
+    /// Returns whether the leader's server hangs and cannot be queried. An operator must be able to fail over from it,
+    /// even if it is a standby leader or the agent has never seen its role.
+    /// </summary>
+    private static bool IsHungLeader(NodeView view) =>
+        view.HasLease() && view.Sql() is null && view.State.WriteHealth.Fault.IsHang();
 
     private static bool RunsAsLeader(NodeView view) =>
         view.Settings.Standby is null ? view.IsPrimary() : view.IsRunning();

@@ -50,6 +50,7 @@ public sealed class HaLoop : IDisposable
     private readonly Cycle _cycle;
     private readonly FailsafeEffects _failsafe;
     private readonly NodeRecordSaver _nodeRecord;
+    private readonly WriteProber _writeProber;
     private readonly LoopMeter _meter = new();
     private readonly ILogger _logger;
     private Instant _nextTick;
@@ -88,6 +89,7 @@ public sealed class HaLoop : IDisposable
             dependencies.Clock
         );
         _cycle = new Cycle(dependencies, handlers, executor, housekeepers, publisher, loop);
+        _writeProber = new WriteProber(dependencies.Postgres, () => _cycle.LastView, loop);
 
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
@@ -139,6 +141,7 @@ public sealed class HaLoop : IDisposable
         try
         {
             await AdoptServerAsync();
+            _background.Track(_writeProber.RunAsync());
             while (_node.ExitCode is null)
             {
                 await RunCycleAsync();

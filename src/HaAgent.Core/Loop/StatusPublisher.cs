@@ -26,6 +26,13 @@ internal sealed class StatusPublisher(
     TimeProvider clock
 )
 {
+    /// <summary>
+    /// How long the leader still passes <c>/primary</c> while its server is being promoted, restarted or stopped. A
+    /// load balancer needs several checks to mark a server as up again, which would prolong a short interruption.
+    /// </summary>
+    private static readonly TimeSpan InterruptionGrace = TimeSpan.FromSeconds(3);
+
+    private Instant? _interruptedSince;
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Available? _lastSnapshot;
     private (int Pid, ReplicationState State) _replication;
@@ -47,6 +54,8 @@ internal sealed class StatusPublisher(
                 PublishedAt = view.At,
                 ValidUntil = view.At + GetValidity(view.Settings),
                 LeaderUntil = GetLeaderUntil(view),
+                ServingUntil = GetServingUntil(view),
+                WriteFault = view.State.WriteHealth.Fault,
                 NextRun = nextRun,
                 State = PublishedState.GetState(view),
                 Role = PublishedState.GetRole(view),
@@ -124,6 +133,33 @@ internal sealed class StatusPublisher(
     /// stalled for the same length of time.
     /// </summary>
     private static TimeSpan GetValidity(HaSettings settings) => settings.Ttl + settings.LoopWait;
+
+    private Instant GetServingUntil(NodeView view)
+    {
+        var isInterrupted = GetLeaderUntil(view) > view.At && !IsServing(view);
+        _interruptedSince = isInterrupted ? _interruptedSince ?? view.At : null;
+        return view.State.Server.WasFenced || view.IsKilled()
+            ? Instant.Zero
+            : _interruptedSince + InterruptionGrace ?? Instant.Never;
+    }
+
+    private static bool IsServing(NodeView view)
+    {
+        if (
+            !view.IsRunning()
+            || view.IsStartingUp()
+            || view.IsExitingForHandover()
+            || view.Job is { Phase: "stopping" }
+        )
+        {
+            return false;
+        }
+
+        // A failed query alone proves nothing, because the server may be overloaded. The write probe detects a hang.
+        return view.Sql() is { } sql
+            ? !sql.InRecovery || view.Settings.Standby is not null
+            : view.Job is not { Spec.MakesWritable: true };
+    }
 
     private static Instant GetLeaderUntil(NodeView view)
     {

@@ -145,6 +145,7 @@ public sealed partial record NodeState
             AboutToBecomeWritable { Job: var job } => this with
             {
                 Server = Server.WithPrimaryRole(byPromotion: job is JobSpec.Promote),
+                WriteHealth = WriteHealth.WithoutStepDown(),
                 Housekeeping = job is JobSpec.Promote ? Housekeeping.WithCheckpoint(CheckpointState.Due) : Housekeeping,
             },
             FenceStarted { IsStartTimeout: true } started => this with
@@ -159,6 +160,13 @@ public sealed partial record NodeState
                 Server = Server.WithFenceEnded(ended.DuringDcsOutage),
                 Divergence = Divergence.WithCheckDueUnlessDiverged(),
                 Leadership = Leadership.WithFenceEnded(ended.MayKeepLease, ended.At),
+            },
+            WritesProbed probed => this with { WriteHealth = WriteHealth.WithResult(probed.Result) },
+            StepDownStarted started => this with { WriteHealth = WriteHealth.WithStepDown(started.At) },
+            HungServerKilled killed => this with
+            {
+                WriteHealth = WriteHealth.WithKill(killed.At),
+                Server = Server.WithServerStopped(),
             },
             SyncStepStarted started => this with { Replication = Replication.WithStepStarted(started) },
             SyncStepEnded ended => this with { Replication = Replication.WithStepEnded(ended) },

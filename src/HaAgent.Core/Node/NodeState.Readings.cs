@@ -23,6 +23,7 @@ public sealed partial record NodeState
             .TrackStandbyProgress(view)
             .TrackLeaderOutage(view)
             .TrackWalProgress(view);
+        state = state.TrackWriteHealth(view);
         state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
         state = state.TrackDcsRollback(view with { State = state });
         state = state.TrackLockOrigin(view with { State = state });
@@ -39,6 +40,19 @@ public sealed partial record NodeState
         state = state with { StopPlannedSince = IsStopPlanned(view) ? StopPlannedSince ?? view.At : null };
         state = state.RevokeLostAuthority(view with { State = state });
         return state.TrackPromotion(view with { State = state });
+    }
+
+    private NodeState TrackWriteHealth(NodeView view)
+    {
+        var health = view.IsRunning() ? WriteHealth : WriteHealth.WithoutPostmaster();
+        var wasRestarted =
+            view.Postgres.Process is ServerProcess.Running running && running.Since > health.SteppingDownSince;
+        var isIdle = view.Job is null && !Server.IsBeingFenced;
+        return this with
+        {
+            WriteHealth = isIdle && (wasRestarted || !view.HasLease()) ? health.WithoutStepDown() : health,
+            LastVoluntaryFailover = VoluntaryFailover.Update(LastVoluntaryFailover, view.Cluster, view.At),
+        };
     }
 
     private bool IsStopPlanned(NodeView view)

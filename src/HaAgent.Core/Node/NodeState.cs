@@ -17,6 +17,11 @@ public sealed partial record NodeState
 {
     public DcsState Dcs { get; private init; } = new();
     public ServerState Server { get; private init; } = new();
+    public WriteHealth WriteHealth { get; private init; } = new();
+
+    /// <summary>The last voluntary failover that the DCS records; null if it records none.</summary>
+    public VoluntaryFailover? LastVoluntaryFailover { get; private init; }
+
     public DivergenceState Divergence { get; private init; } = new();
 
     /// <summary>The evidence for detecting a data directory that was restored to an older state.</summary>

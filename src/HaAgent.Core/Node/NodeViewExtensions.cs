@@ -73,6 +73,9 @@ internal static class NodeViewExtensions
     /// <summary>Returns whether a postmaster is running in the data directory.</summary>
     public static bool IsRunning(this NodeView view) => view.Postgres.IsRunning;
 
+    /// <summary>Returns whether the server has been killed, but some of its processes have not exited yet.</summary>
+    public static bool IsKilled(this NodeView view) => view.Postgres is { IsRunning: true, IsKilled: true };
+
     /// <summary>
     /// Returns the result of the last SQL probe, or null if the server is not running or did not respond.
     /// </summary>
@@ -98,7 +101,7 @@ internal static class NodeViewExtensions
     /// </summary>
     public static bool MayBeWritable(this NodeView view)
     {
-        if (!view.IsRunning() || view.IsExitingForHandover())
+        if (!view.IsRunning() || view.IsExitingForHandover() || view.IsKilled())
         {
             return false;
         }

@@ -94,7 +94,7 @@ internal static class JobDecisions
             : view.Settings.PgCtlTimeout;
     }
 
-    /// <summary>Returns <c>primary_stop_timeout</c>, or null if a shutdown of the primary has no time limit.</summary>
+    /// <summary>Returns <c>primary_stop_timeout</c>, or null if it is not set.</summary>
     public static TimeSpan? GetStopTimeout(NodeView view) =>
         view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
 

@@ -67,6 +67,7 @@ internal static class MissingWal
             where Candidates.IsFresh(view, peer.Name, since)
             let status = Candidates.GetReading(view, peer.Name)?.Response as PeerResponse.Answered
             where status is { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false, WatchdogFailed: false }
+            where !status.HasWriteFault
             where status.Timeline == wal.Final.Timeline && status.Position <= limit && !Eligibility.IsDiverged(status)
             select new PolledStandby(peer, status, view.Cluster?.FindMember(peer.Name)?.WalKey),
         ];

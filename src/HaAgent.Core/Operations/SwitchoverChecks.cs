@@ -213,5 +213,6 @@ internal static class SwitchoverChecks
         ];
 
     private static bool IsHealthy(PeerReading? reading) =>
-        reading?.Response is PeerResponse.Answered { WatchdogFailed: false, Tags.NoFailover: false };
+        reading?.Response
+            is PeerResponse.Answered { WatchdogFailed: false, Tags.NoFailover: false, HasWriteFault: false };
 }

@@ -274,4 +274,19 @@ public enum ReasonId
 
     /// <summary>A rule threw an exception.</summary>
     RuleFailed,
+
+    // Write faults
+    WriteProbeFailed,
+    WriteFaultAwaitsTimeout,
+    WriteFaultFailoverDisabled,
+    WriteFaultInPause,
+    WriteFaultTooSoon,
+    WriteFaultWithoutCandidate,
+    WriteFaultPollingCandidates,
+    WriteFaultTimedOut,
+    SteppingDown,
+    SteppedDown,
+    ShutdownHangs,
+    KilledProcessesRemain,
+    PeerIsHealthier,
 }

@@ -26,6 +26,7 @@ public static class ReasonText
             ?? RenderPause(self, reason)
             ?? RenderRequestsAndShutdown(reason)
             ?? WriteGateReasonText.Render(reason)
+            ?? WriteFaultReasonText.Render(reason)
             ?? reason.Id.ToString();
         return isPaused ? "PAUSE: " + text : text;
     }

@@ -61,6 +61,11 @@ internal static class ElectionRules
         ),
         new("R74", "Yield to the candidate of a switchover or manual failover.", YieldToRequestedCandidate),
         new(
+            "R78",
+            "If the write probe fails on this node, yield for up to one ttl to a healthy candidate with as much WAL.",
+            YieldToHealthyCandidate
+        ),
+        new(
             "R80",
             "Yield to a running primary, or to a candidate with more WAL or a higher priority.",
             YieldToBetterCandidate
@@ -261,6 +266,20 @@ internal static class ElectionRules
         }
 
         return null;
+    }
+
+    private static Decision? YieldToHealthyCandidate(NodeView view)
+    {
+        // The wait is limited, because a Patroni member does not know of the fault and may be yielding to this node.
+        if (!view.State.WriteHealth.HasFault || view.IsLeaderlessForTtl())
+        {
+            return null;
+        }
+
+        var healthy = Candidates.GetPeersAbleToTakeOver(view, Candidates.GetElectable(view), view.Position());
+        return healthy.IsEmpty
+            ? null
+            : new Wait(new Reason(ReasonId.PeerIsHealthier, new Facts { Node = healthy[0] }), GetRecheckTime(view));
     }
 
     private static Decision? YieldToBetterCandidate(NodeView view)

@@ -59,7 +59,9 @@ internal static class FencingRules
     {
         // If the lease guard (the separate process that enforces the lease deadline) has fired, it has terminated the
         // server or is about to. Fence even if a lease renewal has just succeeded.
-        return view.Guard.HasFired && view.IsRunning() ? new Fence(view.At, ReasonId.GuardFired) : null;
+        return view.Guard.HasFired && view.IsRunning() && !view.IsKilled()
+            ? new Fence(view.At, ReasonId.GuardFired)
+            : null;
     }
 
     private static Decision? FenceIfLockUnconfirmed(NodeView view)
@@ -165,7 +167,8 @@ internal static class FencingRules
 
     private static Decision? FenceIfPromotionStalled(NodeView view)
     {
-        if (!view.HasLease() || !view.IsRunning() || PromotionDeadline.GetExcessiveStall(view) is not { } stall)
+        var isAlive = view.IsRunning() && !view.IsKilled();
+        if (!view.HasLease() || !isAlive || PromotionDeadline.GetExcessiveStall(view) is not { } stall)
         {
             return null;
         }

@@ -46,6 +46,7 @@ internal static class PrimaryRules
             DemoteInStandbyCluster
         ),
         .. SwitchoverRules.ForPrimary,
+        WriteFaultRules.Report,
         new("P90", "Continue as the leader.", ContinueAsLeader),
     ];
 
@@ -125,7 +126,7 @@ internal static class PrimaryRules
 
     private static Decision? DemoteInStandbyCluster(NodeView view)
     {
-        if (view.GetRemotePrimary() is not { } remote || !view.HasLease())
+        if (view.GetRemotePrimary() is not { } remote || !view.HasLease() || !view.IsPrimary())
         {
             return null;
         }

@@ -133,7 +133,7 @@ internal static class RenewalRules
 
     private static bool ShouldKeepLease(NodeView view)
     {
-        if (view.Guard.HasFired || view.HasOtherLeader())
+        if (view.Guard.HasFired || view.HasOtherLeader() || WriteFaultRules.MustLetLeaseExpire(view))
         {
             return false;
         }

@@ -37,6 +37,16 @@ public interface IPostgresServer : IAsyncDisposable
     Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Runs one round of the write probe: writes a temporary file to the disk and, if the server is running, opens a
+    /// new connection. Generates no WAL.
+    /// </summary>
+    /// <remarks>
+    /// A check that has not completed by the deadline keeps running, and the next call waits for the same check. Calls
+    /// must not overlap.
+    /// </remarks>
+    Task<WriteProbeResult> ProbeWritesAsync(Instant deadline);
+
+    /// <summary>
     /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, the data directory is
     /// removed or renamed.
     /// </summary>
@@ -76,6 +86,7 @@ public interface IPostgresServer : IAsyncDisposable
     /// Suspends the postmaster, sends SIGKILL to all other processes of this server, and then kills the postmaster.
     /// This is the last step of fencing.
     /// </summary>
+    /// <remarks>If processes remain that cannot exit, <see cref="PostgresReading.IsKilled"/> becomes true.</remarks>
     void Kill();
 
     /// <summary>Waits until no postmaster is running in the data directory.</summary>

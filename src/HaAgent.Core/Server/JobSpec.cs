@@ -45,6 +45,9 @@ public abstract record JobSpec
     /// </summary>
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
 
+    /// <summary>Whether the job shuts the server down.</summary>
+    public bool StopsServer => this is Stop or StopForHandover or StopForRestart or StopForDemotion or CopySlots;
+
     /// <summary>Creates a new cluster: runs initdb, starts the server and creates the users.</summary>
     /// <param name="SyncStandbyNames">
     /// The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.
@@ -162,7 +165,9 @@ public abstract record JobSpec
     /// as no more WAL can be written.
     /// </summary>
     /// <param name="Request">The version of the <c>/failover</c> key that requested the handover.</param>
-    /// <param name="Timeout">How long to wait before switching to an immediate shutdown; null for no limit.</param>
+    /// <param name="Timeout">
+    /// How long to wait before switching to an immediate shutdown; null to wait while the shutdown makes progress.
+    /// </param>
     public sealed record StopForHandover(
         NodeName Candidate,
         bool ForShutdown,
@@ -183,7 +188,7 @@ public abstract record JobSpec
     /// <summary>Shuts the server down for a restart.</summary>
     /// <param name="Checkpoint">Whether to run a checkpoint first, which shortens the shutdown.</param>
     /// <param name="Timeout">
-    /// How long to wait before switching from a clean to an immediate shutdown; null for no limit.
+    /// How long to wait before switching to an immediate shutdown; null to wait while the shutdown makes progress.
     /// </param>
     public sealed record StopForRestart(bool Checkpoint, TimeSpan? Timeout = null) : JobSpec
     {

@@ -29,6 +29,12 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// </summary>
     public StartupProgress? Startup { get; init; }
 
+    /// <summary>
+    /// Whether SIGKILL is pending for every remaining process of the server. A process that is blocked on a hung disk
+    /// exits only when the disk responds, but it never runs again, so it cannot acknowledge a commit.
+    /// </summary>
+    public bool IsKilled { get; init; }
+
     public bool IsRunning => Process is ServerProcess.Running;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>

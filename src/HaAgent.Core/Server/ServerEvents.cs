@@ -47,3 +47,12 @@ public sealed record ConfigurationApplied(
     long ReloadCount,
     Instant At
 ) : NodeEvent;
+
+/// <summary>A round of the write probe has ended.</summary>
+public sealed record WritesProbed(WriteProbeResult Result) : NodeEvent;
+
+/// <summary>The leader has begun to stop a server that cannot take writes, in order to release the lock.</summary>
+public sealed record StepDownStarted(Instant At) : NodeEvent;
+
+/// <summary>The agent has sent SIGKILL to a server whose shutdown hung.</summary>
+public sealed record HungServerKilled(Instant At) : NodeEvent;

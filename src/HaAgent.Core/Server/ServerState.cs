@@ -35,6 +35,9 @@ public sealed record ServerState
     /// <summary>Whether fencing is in progress. Nothing else may act on the server during that time.</summary>
     public bool IsBeingFenced { get; private init; }
 
+    /// <summary>Whether the server was fenced and has not responded to a probe since.</summary>
+    public bool WasFenced { get; private init; }
+
     /// <summary>
     /// Whether the server was fenced during a DCS outage. Such a server is allowed to restart read-only, without an
     /// upstream server.
@@ -189,6 +192,7 @@ public sealed record ServerState
             HasResponded = true,
             CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off",
             NeedsSlowRecovery = false,
+            WasFenced = IsBeingFenced,
             IsStopExpected = false,
             LastStartFailure = null,
             RejectingSince = null,
@@ -266,7 +270,7 @@ public sealed record ServerState
             CreationBackoff = default,
         };
 
-    internal ServerState WithFenceStarted() => this with { IsBeingFenced = true };
+    internal ServerState WithFenceStarted() => this with { IsBeingFenced = true, WasFenced = true };
 
     internal ServerState WithFenceEnded(bool duringDcsOutage) =>
         this with

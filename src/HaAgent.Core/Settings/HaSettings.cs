@@ -48,6 +48,8 @@ public sealed record HaSettings
     /// <summary>The time limit for a fast shutdown of the primary; zero if not set.</summary>
     public TimeSpan PrimaryStopTimeout { get; init; }
 
+    public StepDownSettings StepDown { get; init; } = StepDownSettings.Default;
+
     /// <summary>Whether the dynamic configuration contains any setting other than <c>pause</c>.</summary>
     public bool HasSettingsBesidesPause { get; init; }
 

@@ -28,7 +28,7 @@ public static class HaSettingsReader
         {
             commands = OperatorCommands.Read(postgresql, local.Postgresql, notices);
             scriptTimeout = ReadScriptTimeout(local.HaAgentSection);
-            RejectLocalProfile(local.HaAgentSection);
+            RejectClusterWideSettings(local.HaAgentSection);
         }
         catch (ConfigurationException error)
         {
@@ -84,6 +84,7 @@ public static class HaSettingsReader
                 GetWithAlias(document, "primary_stop_timeout", "master_stop_timeout"),
                 defaults.PrimaryStopTimeout
             ),
+            StepDown = StepDownSettings.Read(document),
             Standby = standby,
             Sync = SyncSettings.Read(document),
             Failsafe = standby is null && ReadFlag(document["failsafe_mode"]),
@@ -99,12 +100,13 @@ public static class HaSettingsReader
         };
     }
 
-    private static void RejectLocalProfile(JsonObject? section)
+    private static void RejectClusterWideSettings(JsonObject? section)
     {
-        if (section?[FailoverProfile.Key] is { } value)
+        string[] keys = [FailoverProfile.Key, StepDownSettings.TimeoutKey, StepDownSettings.MinIntervalKey];
+        if (Array.Find(keys, name => section?[name] is not null) is { } key && section?[key] is { } value)
         {
             throw new ConfigurationException(
-                "haagent.failover_profile",
+                $"haagent.{key}",
                 TextualForm.Format(value),
                 "applies to the whole cluster. Set it with haagentctl edit-config, or under bootstrap.dcs for a new cluster."
             );

@@ -31,6 +31,15 @@ public sealed record NodeStatus
     /// </summary>
     public required Instant LeaderUntil { get; init; }
 
+    /// <summary>
+    /// The time until which the leader's server counts as serving. The value is <see cref="Instant.Never"/> while the
+    /// server runs in the leader's role, and is in the past after fencing or after a few seconds without that role.
+    /// </summary>
+    public Instant ServingUntil { get; init; } = Instant.Never;
+
+    /// <summary>The fault that the write probe has found.</summary>
+    public WriteFault WriteFault { get; init; }
+
     /// <summary>When the HA loop is next due to run. <c>/liveness</c> uses this time to detect a hung loop.</summary>
     public required Instant NextRun { get; init; }
 

@@ -9,6 +9,12 @@ public static class PublishedState
 {
     public static PostgresState GetState(NodeView view)
     {
+        // The candidates wait for as long as this member appears to run a primary.
+        if (view.IsKilled())
+        {
+            return PostgresState.Stopped;
+        }
+
         if (view.State.Operation?.GetPublishedState(view) is { } published)
         {
             return published;
@@ -47,7 +53,7 @@ public static class PublishedState
             return published;
         }
 
-        if (!view.IsRunning())
+        if (!view.IsRunning() || view.IsKilled())
         {
             return GetRoleWhileStopped(view);
         }

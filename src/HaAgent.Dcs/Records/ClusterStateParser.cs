@@ -55,6 +55,7 @@ public static class ClusterStateParser
             Timelines = Find(DcsKeys.Timelines) is { } timelines
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
+            VoluntaryFailoverVersion = new DcsVersion(Find(DcsKeys.VoluntaryFailover)?.ModRevision ?? 0),
             Mark = new DcsMark(clusterId, GetMarkRevision(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.

@@ -27,6 +27,8 @@ public sealed class DcsKeys
 
     internal const string RecreatedSlots = "haagent/recreated_slots";
 
+    internal const string VoluntaryFailover = "haagent/voluntary_failover";
+
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
     /// </summary>
@@ -65,6 +67,7 @@ public sealed class DcsKeys
             DcsRecord.RecreatedSlots => RecreatedSlots,
             DcsRecord.Failsafe => Failsafe,
             DcsRecord.Timelines => Timelines,
+            DcsRecord.VoluntaryFailover => VoluntaryFailover,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

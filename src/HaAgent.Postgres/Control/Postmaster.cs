@@ -11,6 +11,7 @@ namespace HaAgent.Postgres.Control;
 internal sealed class Postmaster : IDisposable
 {
     private static readonly TimeSpan OrphanPollInterval = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan BlockedOrphanPollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan OrphanKillTimeout = TimeSpan.FromSeconds(2);
 
     private readonly KernelEvents _events;
@@ -159,12 +160,18 @@ internal sealed class Postmaster : IDisposable
     /// Suspends the postmaster, so that it starts no new children, and kills all server processes of the data
     /// directory.
     /// </summary>
-    public void Kill()
+    /// <returns>Whether processes remain, and SIGKILL is pending for all of them.</returns>
+    public bool Kill()
     {
         Interlocked.Increment(ref _killCount);
         RecordStopRequest();
         using var processes = new ServerProcesses(_directories) { DirectoryIdentity = _state.DirectoryIdentity };
         processes.Kill();
+
+        // The second scan finds a child that was forked during the first one. A killed process cannot fork.
+        return AreAllKilled(processes.Scan().ToArray()) && AreAllKilled(processes.Scan().ToArray());
+
+        static bool AreAllKilled(int[] pids) => pids.Length > 0 && Array.TrueForAll(pids, ProcScan.IsKilledOrGone);
     }
 
     /// <summary>
@@ -196,6 +203,13 @@ internal sealed class Postmaster : IDisposable
                     .Select(pid => new ProcEntry(pid, running.Pid, ProcScan.GetTitle(pid))),
             ]
             : [];
+
+    /// <summary>Returns the PID of the checkpointer, or null if there is none.</summary>
+    public int? FindCheckpointer() =>
+        GetChildren()
+            .Where(child => child.Title.Contains(": checkpointer", StringComparison.Ordinal))
+            .Select(child => (int?)child.Pid)
+            .FirstOrDefault();
 
     public void Dispose()
     {
@@ -319,9 +333,12 @@ internal sealed class Postmaster : IDisposable
     /// </remarks>
     private async Task HandleExitAsync(TrackedProcess tracked, TaskCompletionSource exitCompletion)
     {
+        // A backend on a hung disk may remain for hours, so poll less often as time passes.
+        var exitedAt = Instant.Now(_clock);
         while (_state.Process is ServerProcess.Running && KillOrphans() > 0)
         {
-            await Task.Delay(OrphanPollInterval, _clock);
+            var isBlocked = Instant.Now(_clock) - exitedAt > OrphanKillTimeout;
+            await Task.Delay(isBlocked ? BlockedOrphanPollInterval : OrphanPollInterval, _clock);
         }
 
         lock (_gate)

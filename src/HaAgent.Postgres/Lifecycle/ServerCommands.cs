@@ -6,6 +6,7 @@ using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Slots;
 using HaAgent.Postgres.Sql;
@@ -20,19 +21,52 @@ namespace HaAgent.Postgres.Lifecycle;
 internal sealed class ServerCommands(ServerContext context)
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FirstCheckpointSampleDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckpointStallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogicalSlotTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Runs a checkpoint on a separate connection. The connection has no statement timeout, because the duration of a
-    /// checkpoint depends on the number of dirty pages.
+    /// checkpoint depends on the number of dirty pages. The step fails early if the checkpointer hangs.
     /// </summary>
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "checkpoint", async () =>
         {
-            await using var session = await context.ConnectAsync(timeout, cancellationToken);
-            await session.ExecuteAsync(PostgresQueries.Checkpoint);
-            return null;
+            using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            await using var session = await context.ConnectAsync(timeout, cancellation.Token);
+            var checkpoint = session.ExecuteAsync(PostgresQueries.Checkpoint);
+            if (await WaitWhileCheckpointerWorksAsync(checkpoint))
+            {
+                await checkpoint;
+                return null;
+            }
+
+            await cancellation.CancelAsync();
+            await ((Task)checkpoint).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return $"the checkpointer has made no progress for {CheckpointStallTimeout.TotalSeconds:0} s";
         });
+
+    /// <returns>False if the checkpointer neither uses CPU time, nor writes, nor waits for the disk.</returns>
+    private async Task<bool> WaitWhileCheckpointerWorksAsync(Task checkpoint)
+    {
+        (long Ticks, long Bytes)? previous = null;
+        for (var wait = FirstCheckpointSampleDelay; ; wait = CheckpointStallTimeout)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, wait, CancellationToken.None, checkpoint);
+            if (checkpoint.IsCompleted || context.Postmaster.FindCheckpointer() is not { } pid)
+            {
+                return true;
+            }
+
+            var current = (ProcScan.GetCpuTicks(pid), ProcScan.GetBytesWritten(pid));
+            if (current == previous && !ProcScan.IsBlockedOnDisk(pid))
+            {
+                return false;
+            }
+
+            previous = current;
+        }
+    }
 
     /// <summary>Resumes replay if PostgreSQL paused it because a limit is lower than on the primary.</summary>
     /// <remarks>

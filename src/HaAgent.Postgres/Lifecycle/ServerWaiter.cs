@@ -106,12 +106,15 @@ internal sealed class ServerWaiter(ServerContext context)
         {
             var state = await ReadControlStateAsync(deadline);
             var unarchivedSegments = await context.Disk.RunAsync(CountUnarchivedSegments, GetRemainingTime(deadline));
-            return ShutdownBlocker.Describe(
+            var description = ShutdownBlocker.Describe(
                 [.. context.Postmaster.GetChildren().Select(DescribeProcess)],
                 context.Options.Scope,
                 state,
                 unarchivedSegments
             );
+            return state != ControlState.ShutDown && context.Postmaster.FindCheckpointer() is { } checkpointer
+                ? $"{description}; the checkpointer has written {ProcScan.GetBytesWritten(checkpointer) >> 20} MiB"
+                : description;
         }
         catch (TimeoutException)
         {

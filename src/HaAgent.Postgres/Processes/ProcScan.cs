@@ -165,21 +165,10 @@ internal static class ProcScan
     public static bool IsStopped(int pid) => ReadStatFields(pid) is ["T", ..];
 
     /// <summary>Returns the number of bytes that the process has read, or 0 if that is unavailable.</summary>
-    public static long GetBytesRead(int pid)
-    {
-        const string Field = "rchar: "; // proc(5), the first line of /proc/PID/io
-        var text = Encoding.ASCII.GetString(ReadProcFile(pid, "io"));
-        return
-            text.StartsWith(Field, StringComparison.Ordinal)
-            && long.TryParse(
-                text.AsSpan(Field.Length, text.IndexOf('\n', StringComparison.Ordinal) - Field.Length),
-                NumberStyles.None,
-                CultureInfo.InvariantCulture,
-                out var bytes
-            )
-            ? bytes
-            : 0;
-    }
+    public static long GetBytesRead(int pid) => ReadIoCounter(pid, "rchar: ");
+
+    /// <summary>Returns the number of bytes that the process has written, or 0 if that is unavailable.</summary>
+    public static long GetBytesWritten(int pid) => ReadIoCounter(pid, "wchar: ");
 
     /// <summary>
     /// Returns whether the process is runnable or waits for the disk, and a number that grows whenever the process
@@ -224,6 +213,20 @@ internal static class ProcScan
         return name[(name.LastIndexOf('/') + 1)..] is "postgres" or "postmaster";
     }
 
+    /// <summary>Returns a counter in <c>/proc/PID/io</c>; see proc(5).</summary>
+    private static long ReadIoCounter(int pid, string field) =>
+        long.TryParse(FindField(pid, "io", field), NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+            ? value
+            : 0;
+
+    /// <summary>Returns the rest of the line that begins with <paramref name="field"/>, or null.</summary>
+    private static string? FindField(int pid, string file, string field) =>
+        Array
+            .Find(Encoding.ASCII.GetString(ReadProcFile(pid, file)).Split('\n'), line =>
+                line.StartsWith(field, StringComparison.Ordinal)
+            )
+            ?[field.Length..];
+
     private static byte[][] ToUtf8(IEnumerable<string> paths) => [.. paths.Select(Encoding.UTF8.GetBytes)];
 
     private static string ParseTitle(byte[] commandLine) =>
@@ -241,6 +244,24 @@ internal static class ProcScan
     /// </summary>
     public static long GetCpuTicks(int pid) =>
         ReadStatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+
+    /// <summary>Like <see cref="GetCpuTicks"/>, but counts only the children that the process has reaped.</summary>
+    public static long GetExitedChildrenCpuTicks(int pid) =>
+        ReadStatFields(pid).Skip(13).Take(2).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+
+    /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
+    public static bool IsBlockedOnDisk(int pid) => ReadStatFields(pid) is ["D", ..];
+
+    /// <summary>Whether the process has exited, or will exit before it executes another instruction of its own.</summary>
+    public static bool IsKilledOrGone(int pid)
+    {
+        const string Field = "ShdPnd:"; // proc(5): the signals that are pending for the process, in hexadecimal
+        const ulong SigKillMask = 1 << 8;
+        var pending = FindField(pid, "status", Field);
+        return pending is null
+            ? !Directory.Exists($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}")
+            : (ulong.Parse(pending, NumberStyles.HexNumber, CultureInfo.InvariantCulture) & SigKillMask) != 0;
+    }
 
     /// <summary>
     /// Returns the fields of <c>/proc/PID/stat</c> from field 3 on. Field 2, the command name in parentheses, may

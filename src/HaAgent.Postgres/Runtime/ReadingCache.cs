@@ -49,7 +49,7 @@ internal sealed class ReadingCache
     public void UpdateSql(SqlReading sql, int version) =>
         Update(before =>
         {
-            if (!before.IsRunning || GetProbeTime(sql) < GetProbeTime(before.Sql))
+            if (!before.IsRunning || before.IsKilled || GetProbeTime(sql) < GetProbeTime(before.Sql))
             {
                 return before;
             }
@@ -65,6 +65,7 @@ internal sealed class ReadingCache
         !Equals(before.Directory, after.Directory)
         || !Equals(before.Process, after.Process)
         || before.ServerVersion != after.ServerVersion
+        || before.IsKilled != after.IsKilled
         || !Equals(WithoutVolatileFields(before.Sql), WithoutVolatileFields(after.Sql))
         || !DescribeSendersAndSlots(before.Sql).SequenceEqual(DescribeSendersAndSlots(after.Sql));
 

@@ -67,6 +67,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
         context.Readings.Update(before => before with { Process = context.Postmaster.Process });
     }
 
+    /// <summary>The PID file as it was last read; null if there was none.</summary>
+    public PostmasterPidFile? PidFile => _pidFile;
+
     private static string GetUserName(UserCredentials user) => user.Username ?? Environment.UserName;
 
     /// <summary>Starts a poll unless one is already running.</summary>
@@ -166,6 +169,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             {
                 Process = process,
                 Directory = WithoutWalEnd(before.Directory),
+                IsKilled = false,
                 Sql = new SqlReading.Unknown(reason),
                 Startup = null,
             };

@@ -52,6 +52,14 @@ internal sealed class PostgresConnections(
             configuration().Local.Superuser
         );
 
+    /// <summary>Like <see cref="CreateLocalSource"/>, but neither connecting nor a statement has a time limit.</summary>
+    public NpgsqlDataSource CreateLocalSourceWithoutTimeouts(Control.PostmasterPidFile? pidFile, string applicationName)
+    {
+        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs: 0, database: null);
+        builder.Timeout = 0;
+        return Build(builder, configuration().Local.Superuser);
+    }
+
     /// <summary>
     /// Returns the source for a superuser session on the local server, which uses a replication connection if all
     /// ordinary connections are in use. The parameters are those of <see cref="CreateLocalSource"/>.

@@ -77,6 +77,14 @@ internal static class PostgresQueries
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
         """;
 
+    /// <summary>The flush LSN of a primary if any process waits for a lock that guards the WAL; otherwise NULL.</summary>
+    public const string AwaitedWal = """
+        SELECT CASE WHEN NOT pg_is_in_recovery() AND EXISTS (
+                   SELECT FROM pg_stat_get_activity(NULL)
+                   WHERE wait_event_type = 'LWLock' AND wait_event IN ('WALWrite', 'WALInsert', 'WALBufMapping'))
+               THEN pg_current_wal_flush_lsn()::text END
+        """;
+
     public const string IsSuperuser = "SELECT current_setting('is_superuser') = 'on'";
 
     public const string VersionNumber = "SELECT current_setting('server_version_num')::int4";

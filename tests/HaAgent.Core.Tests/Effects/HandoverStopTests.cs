@@ -34,11 +34,23 @@ public class HandoverStopTests
     }
 
     [Fact]
-    public async Task NeverEscalates_WithoutTimeout()
+    public async Task DoesNotEscalate_WhileShutdownMakesProgress()
     {
         var server = new HandoverStopFixture(shutsDownAfter: 3600);
+        server.Progress(steps: 360);
         Assert.IsType<JobResult.ShutDown>(await server.StopAsync(ForSwitchover));
         Assert.Equal([StopMode.Fast], server.Signals);
+    }
+
+    [Theory]
+    [InlineData(false, "no progress for 70 s")]
+    [InlineData(true, "no progress for 20 s")]
+    public async Task Escalates_WhenShutdownMakesNoProgress(bool isManualFailover, string message)
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: null);
+        var result = await server.StopAsync(ForSwitchover with { IsManualFailover = isManualFailover });
+        Assert.Contains(message, Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
+        Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
     }
 
     /// <summary>
@@ -167,6 +179,14 @@ public class HandoverStopTests
         public List<(int Seconds, string WaitsFor)> Reports { get; } = [];
 
         public List<StopMode> Signals => _server.Signals;
+
+        public void Progress(int steps)
+        {
+            foreach (var step in Enumerable.Range(1, steps))
+            {
+                _server.WaitDescriptions.Enqueue($"step {step}");
+            }
+        }
 
         public bool HasTerminatedWalSenders => _server.HasTerminatedWalSenders;
 

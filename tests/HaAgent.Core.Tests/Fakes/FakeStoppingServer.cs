@@ -178,6 +178,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
         CancellationToken cancellationToken
     ) => throw Unexpected();
 
+    public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.FromResult<WriteProbeResult>(default);
+
     public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();

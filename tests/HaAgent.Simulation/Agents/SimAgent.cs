@@ -216,6 +216,7 @@ internal sealed class SimAgent
             HasMoreToReplay = sql.HasMoreToReplay,
             IsStreaming = sql.IsStreaming,
             ClusterTimeline = status.ClusterTimeline,
+            HasWriteFault = status.WriteFault != WriteFault.None,
         };
     }
 

@@ -28,7 +28,7 @@ internal sealed class CallbackChecker(SimCluster cluster)
             return;
         }
 
-        if (callback.Kind == CallbackKind.OnStop && node.Server.HasPostmaster)
+        if (callback.Kind == CallbackKind.OnStop && node.Server.HasPostmaster && !node.Server.IsKillPending)
         {
             Fail(node, $"callback {callback} ran while the server was still running");
         }
@@ -46,7 +46,7 @@ internal sealed class CallbackChecker(SimCluster cluster)
         var callback = _pendingCallbacks.Remove(node, out var pending) ? pending : null;
         var notified =
             _lastNotified.GetValueOrDefault(node) is { } before && before.Agent == node.Agent ? before : null;
-        var pid = status.Postgres.Process is ServerProcess.Running running ? running.Pid : 0;
+        var pid = status.Postgres is { Process: ServerProcess.Running running, IsKilled: false } ? running.Pid : 0;
         if (GetPublishedRole(status) is { } role && (notified?.Role, notified?.Pid) != (role, pid))
         {
             if (callback?.Role != role || callback.Kind == CallbackKind.OnStop)

@@ -78,6 +78,9 @@ internal sealed class SimPostgresServer : IGuardedServer
 
     public bool IsUnmounted => _outages.IsUnmounted;
 
+    /// <summary>True if the processes were killed, but cannot exit because the disk hangs.</summary>
+    public bool IsKillPending => _outages.IsKillPending;
+
     /// <summary>Fills the directory from a base backup of a primary. No server may be running.</summary>
     public void RestoreBackup(SimDirectory backup)
     {

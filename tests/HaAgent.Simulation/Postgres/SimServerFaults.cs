@@ -12,6 +12,12 @@ internal sealed class SimServerFaults(SimRandom random)
 
     public bool IsDiskFull { get; set; }
 
+    /// <summary>
+    /// While true, tables cannot grow, so write transactions fail. The server keeps running, because its WAL segments
+    /// are already allocated.
+    /// </summary>
+    public bool IsDiskNearlyFull { get; set; }
+
     /// <summary>The error that a write to the disk returns, or null if the disk has free space.</summary>
     public string? DiskFullError => IsDiskFull ? "no space left on device" : null;
 

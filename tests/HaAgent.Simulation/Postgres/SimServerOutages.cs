@@ -12,6 +12,8 @@ internal sealed class SimServerOutages(SimPostgresServer server)
 
     public bool IsUnmounted => _unmounted is not null;
 
+    public bool IsKillPending => _pendingKillReason is not null && Instance is not null;
+
     public void KillAllProcesses()
     {
         if (server.Faults.IsDiskHung)

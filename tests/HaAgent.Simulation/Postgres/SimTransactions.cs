@@ -31,7 +31,7 @@ internal sealed class SimTransactions(SimServerInstance instance)
     /// <summary>Starts a write transaction for a connected client.</summary>
     public void Write(string clientHost, Action<CommitAck> onAcknowledged)
     {
-        if (instance.IsInRecovery || !instance.HasClients)
+        if (instance.IsInRecovery || !instance.HasClients || Server.Faults.IsDiskNearlyFull)
         {
             return;
         }

@@ -74,6 +74,31 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
         _monitor.QueryAsync(deadline, cancellationToken);
 
+    public async Task<WriteProbeResult> ProbeWritesAsync(Instant deadline)
+    {
+        var instance = _context.MonitoredInstance;
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        await _context
+            .WaitUntilAsync(() => IsPending(Check()) ? null : true, deadline, CancellationToken.None)
+            .ConfigureAwait(false);
+        return Check();
+
+        static bool IsPending(WriteProbeResult result) => result.Disk.IsHang() || result.Server.IsHang();
+
+        WriteProbeResult Check()
+        {
+            var disk = _context.Server.Faults switch
+            {
+                { IsDiskHung: true } => WriteFault.DiskHung,
+                { IsDiskFull: true } or { IsDiskNearlyFull: true } => WriteFault.DiskFull,
+                _ => WriteFault.None,
+            };
+            var isHung =
+                instance == _context.MonitoredInstance && instance is { Postmaster: { IsFrozen: true, IsDead: false } };
+            return new WriteProbeResult(disk, isHung ? WriteFault.NoResponse : WriteFault.None);
+        }
+    }
+
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunStepAsync(() => _directoryJobs.InitializeAsync(cancellationToken));
 
@@ -94,6 +119,16 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     {
         _context.RecordKill();
         _context.Server.KillAllProcesses();
+        if (_context.Server.IsKillPending && _cache.Latest.IsRunning)
+        {
+            _cache.Publish(
+                _cache.Latest with
+                {
+                    IsKilled = true,
+                    Sql = new SqlReading.Unknown("PostgreSQL was killed"),
+                }
+            );
+        }
     }
 
     public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>

@@ -28,6 +28,7 @@ internal sealed class SimReadingCache
         var before = Latest;
         if (
             !before.IsRunning
+            || before.IsKilled
             || (
                 GetQueryTime(sql) is { } queriedAt
                 && GetQueryTime(before.Sql) is { } previousQueriedAt
@@ -53,6 +54,7 @@ internal sealed class SimReadingCache
         !before.Directory.Equals(after.Directory)
         || !before.Process.Equals(after.Process)
         || before.ServerVersion != after.ServerVersion
+        || before.IsKilled != after.IsKilled
         || SqlDiffers(before.Sql, after.Sql);
 
     private static bool SqlDiffers(SqlReading before, SqlReading after)

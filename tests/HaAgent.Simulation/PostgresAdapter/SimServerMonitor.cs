@@ -111,6 +111,7 @@ internal sealed class SimServerMonitor
             {
                 Process = _context.Process,
                 Directory = latestDirectory,
+                IsKilled = false,
                 Sql =
                     _context.Process is ServerProcess.Running
                         ? new SqlReading.Unknown("not queried yet")

@@ -131,6 +131,19 @@ internal static class DecisionCatalog
     public static readonly ImmutableHashSet<DecisionKind> ScenarioOnly =
     [
         .. Kinds<Decision.RespondToPermissionRequest>(PermissionDenied),
+        .. Kinds<Decision.PollPeers>(WriteFaultPollingCandidates),
+        .. Kinds<Decision.Fence>(WriteFaultTimedOut),
+        .. Kinds<Decision.KillServer>(ShutdownHangs),
+        .. Kinds<Decision.ReleaseLock>(SteppedDown, KilledProcessesRemain),
+        .. Kinds<Decision.Exit>(KilledProcessesRemain),
+        .. Kinds<Decision.Wait>(
+            WriteFaultAwaitsTimeout,
+            WriteFaultInPause,
+            WriteFaultTooSoon,
+            WriteFaultWithoutCandidate,
+            KilledProcessesRemain,
+            PeerIsHealthier
+        ),
         .. Kinds<Decision.PollPeers>(StartTimedOut),
         .. Kinds<Decision.PollPeers>(CrashHandoverPolling),
         .. Kinds<Decision.Wait>(CrashHandoverPolling),
@@ -202,6 +215,12 @@ internal static class DecisionCatalog
     [
         .. Kinds<Decision.Exit>(DuplicateMemberName),
         .. Kinds<Decision.Wait>(RuleFailed),
+        .. Kinds<Decision.Wait>(
+            SteppingDown,
+            WriteProbeFailed,
+            WriteFaultFailoverDisabled,
+            WriteFaultPollingCandidates
+        ),
         .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
         .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen),
         .. Kinds<Decision.Wait>(PeerHasMoreSlots, PeerHasLessToReplay),

@@ -54,6 +54,12 @@ internal sealed partial class ScenarioRunner
                 isBackendCrash: groups[2].Value == "backend"
             )
         ),
+        (@"(\w+)'s tables cannot grow", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Faults.IsDiskNearlyFull = true
+        ),
+        (@"(\w+)'s tables can grow again", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Faults.IsDiskNearlyFull = false
+        ),
         (@"(\w+)'s PostgreSQL is stopped manually", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.StopManually(StopMode.Fast)
         ),

@@ -72,6 +72,9 @@ internal sealed partial class ScenarioRunner
                 ? null
                 : "it has not"
         ),
+        (@"the key (\S+) does not exist", (runner, groups) =>
+            runner.Cluster.Etcd.Find(SimCluster.Prefix + groups[1].Value) is null ? null : "it does"
+        ),
         (@"(\w+)'s host was reset", (runner, groups) => runner.GetNode(groups[1].Value).WasReset ? null : "it was not"),
         (@"(\w+)'s host was not reset", (runner, groups) => runner.GetNode(groups[1].Value).WasReset ? "it was" : null),
         (@"(\w+) does not accept writes", (runner, groups) =>

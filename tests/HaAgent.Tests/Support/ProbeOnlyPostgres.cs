@@ -146,6 +146,8 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
         CancellationToken cancellationToken
     ) => throw Unexpected();
 
+    public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.FromResult<WriteProbeResult>(default);
+
     public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();

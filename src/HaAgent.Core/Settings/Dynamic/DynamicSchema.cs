@@ -56,6 +56,20 @@ internal static partial class DynamicSchema
         ShowsValue = true,
     };
 
+    private static readonly SettingConstraint Misplaced = new("must be nested in the haagent section", _ => false);
+
+    private static readonly SettingConstraint UnwritableTimeout = new(
+        $"must be off, or a whole number of seconds from {StepDownSettings.MinTimeoutSeconds} to {HaSettings.MaxTimeoutSeconds}",
+        value =>
+            StepDownSettings.IsOff(value)
+            || ValueParsers.ParseInteger(value, "s")
+                is >= StepDownSettings.MinTimeoutSeconds
+                    and <= HaSettings.MaxTimeoutSeconds
+    )
+    {
+        ShowsValue = true,
+    };
+
     private static readonly SettingConstraint Parameters = Mapping(GetParameterConstraint);
 
     /// <summary>Returns the constraint for a top-level key.</summary>
@@ -86,6 +100,8 @@ internal static partial class DynamicSchema
             "postgresql" => Mapping(GetPostgresqlConstraint),
             "haagent" => Mapping(GetHaAgentConstraint),
             FailoverProfile.Key or $"haagent.{FailoverProfile.Key}" => MisplacedProfile,
+            StepDownSettings.TimeoutKey or $"haagent.{StepDownSettings.TimeoutKey}" => Misplaced,
+            StepDownSettings.MinIntervalKey or $"haagent.{StepDownSettings.MinIntervalKey}" => Misplaced,
             _ => Anything,
         };
 
@@ -103,6 +119,13 @@ internal static partial class DynamicSchema
         name switch
         {
             FailoverProfile.Key => ProfileName,
+            StepDownSettings.TimeoutKey => UnwritableTimeout,
+            StepDownSettings.MinIntervalKey => Integer(
+                0,
+                HaSettings.MaxTimeoutSeconds,
+                "of seconds, or a time such as 5min, ",
+                "s"
+            ),
             _ => Anything,
         };
 

@@ -59,9 +59,21 @@ internal static class HaAgentMetrics
             "Value is 1 while this node has a problem that needs an operator; haagentctl list shows it.",
             Format(status?.Problem is null ? 0 : 1)
         );
+        WriteFaults(metrics, status);
         WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
         WriteProcess(metrics, process);
     }
+
+    private static void WriteFaults(MetricsWriter metrics, NodeStatus? status) =>
+        metrics.WriteLabeled(
+            "haagent_write_fault",
+            "gauge",
+            "Value is 1 while the write probe fails for this reason.",
+            "fault",
+            Enum.GetValues<WriteFault>()
+                .Where(fault => fault != WriteFault.None)
+                .Select(fault => (fault.ToLabel(), fault == status?.WriteFault ? "1" : "0"))
+        );
 
     private static void WriteLease(MetricsWriter metrics, NodeStatus? status)
     {

@@ -58,6 +58,7 @@ internal static class PeerStatusParser
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
             ClusterTimeline = ReadClusterTimeline(root),
+            HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(StatusDocument.WriteFaultKey, out _) == true,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
+using HaAgent.Core.Server;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Status;
@@ -35,7 +36,7 @@ internal static class HealthRules
             || path.Contains("standby-leader", StringComparison.Ordinal)
         )
         {
-            return ToStatusCode(IsStandbyLeader(node, isLeader));
+            return ToStatusCode(IsStandbyLeader(node, isLeader) && CanServeWrites(node, now));
         }
 
         if (path.Contains("leader", StringComparison.Ordinal))
@@ -51,10 +52,10 @@ internal static class HealthRules
             || path.Contains("read-write", StringComparison.Ordinal)
         )
         {
-            return ToStatusCode(IsPrimary(node, isLeader));
+            return ToStatusCode(IsPrimary(node, isLeader) && CanServeWrites(node, now));
         }
 
-        return ToStatusCode(MatchesReadEndpoint(node, isLeader, path, target) && TagsMatch(node, target));
+        return ToStatusCode(MatchesReadEndpoint(node, now, path, target) && TagsMatch(node, target));
     }
 
     /// <summary>
@@ -104,6 +105,12 @@ internal static class HealthRules
         return node.LeaderLsn.AheadOf(location).Value <= maxLag;
     }
 
+    private static bool CanServeWrites(ReportedNodeState node, Instant now) =>
+        now < node.Status.ServingUntil && node.Status.WriteFault == WriteFault.None;
+
+    private static bool CanServeReads(ReportedNodeState node, Instant now) =>
+        now < node.Status.ServingUntil && node.Status.WriteFault != WriteFault.NoResponse;
+
     private static bool IsPrimary(ReportedNodeState node, bool isLeader) =>
         IsPausedWithoutDcs(node) ? node.Role == PostgresRole.Primary : isLeader && !node.IsStandbyCluster;
 
@@ -120,14 +127,16 @@ internal static class HealthRules
     private static bool IsPausedWithoutDcs(ReportedNodeState node) =>
         node.Status.Cluster is null && node.Status.IsPaused;
 
-    private static bool MatchesReadEndpoint(ReportedNodeState node, bool isLeader, string path, RequestTarget target)
+    private static bool MatchesReadEndpoint(ReportedNodeState node, Instant now, string path, RequestTarget target)
     {
+        var isLeader = node.Status.IsLeader(now);
         if (path.Contains("replica", StringComparison.Ordinal))
         {
             return IsReplica(node, isLeader, target);
         }
 
-        var isPrimaryOrStandbyLeader = IsPrimary(node, isLeader) || IsStandbyLeader(node, isLeader);
+        var isPrimaryOrStandbyLeader =
+            (IsPrimary(node, isLeader) || IsStandbyLeader(node, isLeader)) && CanServeReads(node, now);
         if (
             path.Contains("read-only", StringComparison.Ordinal)
             && !path.Contains("sync", StringComparison.Ordinal)
@@ -160,7 +169,10 @@ internal static class HealthRules
 
     private static bool IsReplica(ReportedNodeState node, bool isLeader, RequestTarget target)
     {
-        var isExcluded = node.Status.Settings.Tags.NoLoadBalance || node.Status.IsUnsafeForReads;
+        var isExcluded =
+            node.Status.Settings.Tags.NoLoadBalance
+            || node.Status.IsUnsafeForReads
+            || node.Status.WriteFault == WriteFault.NoResponse;
         if (isExcluded || node.Role != PostgresRole.Replica || node.State != PostgresState.Running)
         {
             return false;

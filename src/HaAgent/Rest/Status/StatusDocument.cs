@@ -34,6 +34,9 @@ internal static class StatusDocument
     /// </summary>
     public const string ClusterTimelineKey = "cluster_timeline";
 
+    /// <summary>The JSON key in the <c>haagent</c> object that names the fault while the write probe fails.</summary>
+    public const string WriteFaultKey = "write_fault";
+
     private const string UnknownState = "unknown";
 
     /// <summary>As in Patroni, the length of the log queue is reported only if it exceeds this value.</summary>
@@ -120,6 +123,11 @@ internal static class StatusDocument
         if (status.Problem is { } problem)
         {
             extension["problem"] = SecretMask.MaskCredentials(problem);
+        }
+
+        if (status.WriteFault != WriteFault.None)
+        {
+            extension[WriteFaultKey] = status.WriteFault.ToLabel();
         }
 
         if (status.AreCommitsBlocked)

@@ -25,6 +25,7 @@ public class RuleTests
         .. StandbyClusterExamples.All,
         .. WriteGateExamples.All,
         .. TakeoverExamples.All,
+        .. WriteFaultExamples.All,
     ];
 
     /// <summary>The rule sets whose last rule always returns a decision.</summary>

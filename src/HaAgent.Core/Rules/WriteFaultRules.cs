@@ -1,0 +1,282 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for a server that hangs or cannot take writes. They also apply while a job is running, because the same fault
+/// usually blocks the job.
+/// </summary>
+/// <remarks>See docs/adr/0038-write-probe.md.</remarks>
+internal static class WriteFaultRules
+{
+    /// <summary>
+    /// How long a server may hang before its shutdown is escalated to SIGKILL, unless <c>unwritable_timeout</c> is
+    /// shorter. A manual failover does not wait.
+    /// </summary>
+    private static readonly TimeSpan HungShutdownTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time for fencing a server that does not hang, and so may still shut down cleanly.</summary>
+    private static readonly TimeSpan CleanFenceTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan KillInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time for sending the missing WAL, and then again the time for its replay.</summary>
+    private static readonly TimeSpan WalTransferTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(50);
+
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("K10", "Release the leader lock if PostgreSQL was killed but its processes cannot exit.", ReleaseIfKilled),
+        new(
+            "K15",
+            "Release the leader lock when the lease has expired while a start is blocked on the disk.",
+            ReleaseIfStartIsBlocked
+        ),
+        new("K20", "Wait for killed processes to exit, unless the agent has been asked to exit.", WaitIfKilled),
+        new("K30", "Kill PostgreSQL if it hangs while it is being stopped.", KillIfShutdownHangs),
+        new(
+            "K35",
+            "After a server that could not take writes has stopped, send the candidates the WAL that they lack.",
+            SendMissingWal
+        ),
+        new(
+            "K40",
+            "Release the leader lock after a server that could not take writes has stopped, if a healthy member can take over.",
+            ReleaseAfterStop
+        ),
+        Rule.Automatic(
+            "K50",
+            "Fence the leader's server after unwritable_timeout if a healthy member can take over.",
+            FenceAfterTimeout
+        ),
+    ];
+
+    public static readonly Rule Report = new(
+        "K90",
+        "Report that the server cannot take writes, and why there is no failover yet.",
+        ReportFault
+    );
+
+    /// <summary>
+    /// Returns whether this leader must let its write authority expire: it is stepping down, but a job that could still start a
+    /// primary is blocked on the disk, so releasing the lock early would be unsafe.
+    /// </summary>
+    public static bool MustLetLeaseExpire(NodeView view) =>
+        (view.State.WriteHealth.SteppingDownSince is not null || view.IsKilled())
+        && view.Job is { Spec.MakesWritable: true };
+
+    private static Decision? ReleaseIfKilled(NodeView view)
+    {
+        if (!view.IsKilled() || !HasLockToRelease(view) || view.Job is { Spec: JobSpec.StartPrimary })
+        {
+            return null;
+        }
+
+        // A healthy process needs a moment to exit, and the server may then be restarted in place.
+        if (view.State.WriteHealth.KilledAt + KillInterval is { } graceEnd && view.At < graceEnd)
+        {
+            return new Wait(ReasonId.KilledProcessesRemain, graceEnd);
+        }
+
+        return Release(view, ReasonId.KilledProcessesRemain);
+    }
+
+    private static Decision? ReleaseIfStartIsBlocked(NodeView view)
+    {
+        // The leader key does not expire by itself, because its lease is still renewed for the member key.
+        var hasLeaseExpired = MustLetLeaseExpire(view) && !view.HasLease() && !view.MayBeWritable();
+        return hasLeaseExpired && HasLockToRelease(view) ? Release(view, ReasonId.SteppedDown) : null;
+    }
+
+    private static Decision? WaitIfKilled(NodeView view)
+    {
+        // A server that has just been killed during a job normally exits at once, and the job then ends.
+        var isWaitingForJob = view.Job is not null && !view.State.WriteHealth.HasFault;
+        if (!view.IsKilled() || isWaitingForJob)
+        {
+            return null;
+        }
+
+        return view.State.IsShutdownRequested && view.Job is not { Spec.MakesWritable: true }
+            ? new Exit(0, StopFirst: false, ReasonId.KilledProcessesRemain)
+            : new Wait(ReasonId.KilledProcessesRemain);
+    }
+
+    private static Decision? KillIfShutdownHangs(NodeView view)
+    {
+        var health = view.State.WriteHealth;
+        if (view.Job is not { Spec.StopsServer: true } job || !view.IsRunning() || !health.Fault.IsHang())
+        {
+            return null;
+        }
+
+        var isOverdue =
+            job.Spec is JobSpec.StopForHandover { IsManualFailover: true }
+            || health.FailingFor >= HungShutdownTimeout
+            || health.FailingFor >= view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
+        var wasJustKilled = view.At < health.KilledAt + KillInterval;
+        return isOverdue && !wasJustKilled
+            ? new KillServer(StepDownPolicy.CreateReason(view, ReasonId.ShutdownHangs))
+            : null;
+    }
+
+    private static Decision? SendMissingWal(NodeView view)
+    {
+        if (!IsHandingOverAfterStop(view))
+        {
+            return null;
+        }
+
+        if (view.Directory() is { WalEnd: null })
+        {
+            return new Wait(ReasonId.SteppingDown);
+        }
+
+        var (peers, since) = (GetCandidates(view), MissingWal.GetPollStart(view));
+        if (Candidates.PollIfStale(view, peers, since, ReasonId.WriteFaultPollingCandidates) is { } poll)
+        {
+            return poll;
+        }
+
+        if (MissingWal.GetFinalWal(view) is not { } wal)
+        {
+            return null;
+        }
+
+        if (!MissingWal.WasSent(view))
+        {
+            return MissingWal.Send(view, wal, MissingWal.GetStandbys(view, wal, since), view.At + WalTransferTimeout);
+        }
+
+        // A standby reports the new position only after it has replayed the WAL that was sent.
+        if (
+            GetConfirmedLsn(view).IsKnown
+            || view.State.Server.HasWalTransferFailed
+            || view.At >= since + WalTransferTimeout
+        )
+        {
+            return null;
+        }
+
+        return
+            Candidates.AreFresh(view, peers, view.At - ReplayPollInterval) || view.State.Peers.PollingSince is not null
+            ? new Wait(ReasonId.SteppingDown, view.At + ReplayPollInterval)
+            : new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates);
+    }
+
+    private static Decision? ReleaseAfterStop(NodeView view)
+    {
+        if (!IsHandingOverAfterStop(view))
+        {
+            return null;
+        }
+
+        var (peers, finalLsn) = (GetCandidates(view), GetConfirmedLsn(view));
+        var mayRelease = view.State.Operation switch
+        {
+            // The candidate of a manual failover needs no election.
+            Switchover { IsFailover: true } => !Candidates.GetPeersAbleToTakeOver(view, peers, Lsn.Unknown).IsEmpty,
+
+            // A switchover must not lose a commit for as long as this server can be started again.
+            Switchover when !finalLsn.IsKnown && !view.State.WriteHealth.HasFault => false,
+            _ => StepDownPolicy.HasSuccessor(view, peers),
+        };
+        return mayRelease ? Release(view, ReasonId.SteppedDown) with { FinalPosition = finalLsn } : null;
+    }
+
+    /// <summary>
+    /// Returns whether the server has been stopped because of a fault, or has failed to shut down cleanly in a manual
+    /// failover, and this node still holds the lock.
+    /// </summary>
+    private static bool IsHandingOverAfterStop(NodeView view)
+    {
+        var isWanted =
+            view.State.WriteHealth.SteppingDownSince is not null
+            || view.State.Operation is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
+        var isConfirming = view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+        return isWanted
+            && !isConfirming
+            && view.HoldsLock()
+            && view.IsStoppedAndIdle()
+            && !view.State.IsShutdownRequested;
+    }
+
+    private static ImmutableArray<PeerAddress> GetCandidates(NodeView view) =>
+        view.State.Operation is Switchover { IsFailover: true } failover
+            ? Candidates.GetFailoverTargets(view, failover.Candidate)
+            : Candidates.GetSwitchoverTargets(view);
+
+    /// <summary>
+    /// Returns the end of the stopped server's WAL if the requested candidate, or else any candidate, has all of that
+    /// WAL; otherwise unknown.
+    /// </summary>
+    private static Lsn GetConfirmedLsn(NodeView view)
+    {
+        if (MissingWal.GetFinalWal(view) is not { } wal)
+        {
+            return Lsn.Unknown;
+        }
+
+        var requested = (view.State.Operation as Switchover)?.Candidate ?? NodeName.None;
+        var isConfirmed = MissingWal
+            .GetStandbys(view, wal, MissingWal.GetStopTime(view))
+            .Any(standby => (requested.IsNone || standby.Name == requested) && MissingWal.HasAllWal(standby, wal));
+        return isConfirmed ? wal.Final.Lsn : Lsn.Unknown;
+    }
+
+    private static Decision? FenceAfterTimeout(NodeView view)
+    {
+        if (!StepDownPolicy.IsDue(view) || IsLeaderChangeInProgress(view))
+        {
+            return null;
+        }
+
+        // Do not wait for the poll. It is repeated for as long as the fault lasts, and would hold up the later rules.
+        var peers = Candidates.GetSwitchoverTargets(view);
+        if (!Candidates.AreFresh(view, peers, since: default))
+        {
+            return view.State.Peers.PollingSince is null
+                ? new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates)
+                : null;
+        }
+
+        if (!StepDownPolicy.HasSuccessor(view, peers))
+        {
+            return null;
+        }
+
+        var deadline = view.State.WriteHealth.Fault.IsHang()
+            ? view.At
+            : Instant.Min(view.At + CleanFenceTime, view.Authority.GuardAt);
+        return new Fence(deadline, StepDownPolicy.CreateReason(view, ReasonId.WriteFaultTimedOut));
+    }
+
+    private static Decision? ReportFault(NodeView view) =>
+        StepDownPolicy.Describe(view) is { } reason ? new Wait(reason) : null;
+
+    /// <summary>Returns whether the leader key names this node and has not just been released.</summary>
+    private static bool HasLockToRelease(NodeView view) =>
+        view.HoldsLock() || (view.HasLeaderKey() && view.At >= view.State.Leadership.AbstainUntil);
+
+    private static bool IsLeaderChangeInProgress(NodeView view) =>
+        view.State.WriteHealth.SteppingDownSince is not null
+        || view.State.Operation is Switchover { Step: not SwitchoverStep.StopFailed }
+        || view.State.IsShutdownRequested;
+
+    private static ReleaseLock Release(NodeView view, ReasonId reasonId) =>
+        new(Lsn.Unknown, view.Settings.Ttl, reasonId)
+        {
+            IsVoluntary =
+                view.State.WriteHealth.SteppingDownSince is not null && view.State.Operation is not Switchover,
+        };
+}

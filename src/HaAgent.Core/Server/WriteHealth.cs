@@ -1,0 +1,66 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>What the write probe has found, and what this node has done about it.</summary>
+/// <remarks>
+/// The duration of a fault is the number of consecutive failed rounds, not a difference between two instants. A stall
+/// of the agent therefore counts as one round at most.
+/// </remarks>
+public sealed record WriteHealth
+{
+    /// <summary>How long one round waits for a result. While rounds fail, they start at this interval.</summary>
+    public static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>A fault is ignored until this many consecutive rounds have failed.</summary>
+    private const int MinFailedRounds = 3;
+
+    private WriteProbeResult _last;
+    private int _failedDiskRounds;
+    private int _failedServerRounds;
+
+    /// <summary>The current fault. A fault of the disk takes precedence, because it can cause the others.</summary>
+    public WriteFault Fault
+    {
+        get
+        {
+            if (_failedDiskRounds >= MinFailedRounds)
+            {
+                return _last.Disk;
+            }
+
+            return _failedServerRounds >= MinFailedRounds ? _last.Server : WriteFault.None;
+        }
+    }
+
+    public bool HasFault => Fault != WriteFault.None;
+
+    /// <summary>How long the probe has been failing; zero if the last round succeeded.</summary>
+    public TimeSpan FailingFor => Math.Max(_failedDiskRounds, _failedServerRounds) * RoundTime;
+
+    /// <summary>
+    /// When this leader began to stop its server because of a fault, in order to release the leader lock; otherwise
+    /// null.
+    /// </summary>
+    public Instant? SteppingDownSince { get; private init; }
+
+    /// <summary>When the agent last killed the server because a shutdown hung; null if it never has.</summary>
+    public Instant? KilledAt { get; private init; }
+
+    internal WriteHealth WithResult(WriteProbeResult result) =>
+        this with
+        {
+            _last = result,
+            _failedDiskRounds = result.Disk == WriteFault.None ? 0 : _failedDiskRounds + 1,
+            _failedServerRounds = result.Server == WriteFault.None ? 0 : _failedServerRounds + 1,
+        };
+
+    /// <summary>Forgets the faults of a postmaster that has exited. The faults of the disk remain.</summary>
+    internal WriteHealth WithoutPostmaster() => _failedServerRounds == 0 ? this : this with { _failedServerRounds = 0 };
+
+    internal WriteHealth WithStepDown(Instant at) => this with { SteppingDownSince = SteppingDownSince ?? at };
+
+    internal WriteHealth WithoutStepDown() => SteppingDownSince is null ? this : this with { SteppingDownSince = null };
+
+    internal WriteHealth WithKill(Instant at) => this with { KilledAt = at };
+}

@@ -1,0 +1,62 @@
+namespace HaAgent.Core.Server;
+
+/// <summary>The result of one round of the write probe, which checks whether the server could take a write.</summary>
+/// <param name="Disk">The fault of the data directory or of <c>pg_wal</c>.</param>
+/// <param name="Server">The fault that a new connection has revealed.</param>
+/// <remarks>
+/// A part is <see cref="WriteFault.None"/> if its check succeeded, is slow but makes progress, or is inconclusive.
+/// </remarks>
+public readonly record struct WriteProbeResult(WriteFault Disk, WriteFault Server);
+
+/// <summary>A reason why a server cannot take writes although its agent is healthy.</summary>
+public enum WriteFault
+{
+    None,
+
+    /// <summary>A write failed because there is no free space or the quota is exhausted.</summary>
+    DiskFull,
+
+    /// <summary>A write failed with an I/O error, or because the file system is read-only.</summary>
+    DiskFailed,
+
+    /// <summary>A write has not completed, and neither has any other write to the same device.</summary>
+    DiskHung,
+
+    /// <summary>A new connection gets no response, not even an error.</summary>
+    NoResponse,
+
+    /// <summary>Backends wait for a WAL lock and no WAL is flushed, although the disk is working.</summary>
+    WalStalled,
+}
+
+/// <summary>Classifies and describes write faults.</summary>
+public static class WriteFaultExtensions
+{
+    /// <summary>Returns whether the fault blocks processes, so that a clean shutdown cannot complete.</summary>
+    public static bool IsHang(this WriteFault fault) =>
+        fault is WriteFault.DiskHung or WriteFault.NoResponse or WriteFault.WalStalled;
+
+    /// <summary>Returns a sentence for the operator, without a final period.</summary>
+    public static string Describe(this WriteFault fault) =>
+        fault switch
+        {
+            WriteFault.DiskFull => "the disk of the data directory or of pg_wal is full",
+            WriteFault.DiskFailed => "the disk of the data directory or of pg_wal is read-only or reports I/O errors",
+            WriteFault.DiskHung => "the disk of the data directory or of pg_wal does not complete writes",
+            WriteFault.NoResponse => "PostgreSQL does not respond to new connections",
+            WriteFault.WalStalled => "PostgreSQL flushes no WAL although transactions are waiting",
+            _ => "the write probe succeeds",
+        };
+
+    /// <summary>Returns the name of the fault in the REST API and in metrics.</summary>
+    public static string ToLabel(this WriteFault fault) =>
+        fault switch
+        {
+            WriteFault.DiskFull => "disk_full",
+            WriteFault.DiskFailed => "disk_failed",
+            WriteFault.DiskHung => "disk_hung",
+            WriteFault.NoResponse => "no_response",
+            WriteFault.WalStalled => "wal_stalled",
+            _ => "none",
+        };
+}

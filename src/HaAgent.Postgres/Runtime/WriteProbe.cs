@@ -1,0 +1,106 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>Implements <see cref="IPostgresServer.ProbeWritesAsync"/>.</summary>
+/// <remarks>
+/// A check that is pending at the end of a round counts as a fault only if nothing else shows progress. That is what
+/// distinguishes a hung server from an overloaded one. See docs/adr/0038-write-probe.md.
+/// </remarks>
+internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) : IDisposable
+{
+    private readonly DiskWriteProbe _disk = new(context.DataDirectory, context.Clock);
+    private readonly ConnectionProbe _connection = new(context.Connections, context.Clock);
+
+    private Task<WriteFault>? _diskCheck;
+    private ServerProcess? _probedProcess;
+    private Lsn _lastPosition;
+    private string? _lastAwaitedWal;
+
+    public async Task<WriteProbeResult> RunAsync(Instant deadline)
+    {
+        var diskCheck = CheckDiskAsync(deadline);
+        var (server, disk) = (await CheckServerAsync(deadline), await diskCheck);
+
+        // While the probe's own write is pending, the disk explains why no WAL is flushed.
+        var isExplainedByDisk = server == WriteFault.WalStalled && _diskCheck is not null;
+        return new WriteProbeResult(disk, isExplainedByDisk ? WriteFault.None : server);
+    }
+
+    public void Dispose()
+    {
+        _disk.Dispose();
+        _connection.Dispose();
+    }
+
+    private async Task<WriteFault> CheckDiskAsync(Instant deadline)
+    {
+        var deviceWrites = _disk.CountDeviceWrites();
+        var check = _diskCheck ??= _disk.CheckAsync();
+        await TaskWait.WaitForAnyAsync(context.Clock, deadline - context.Now, CancellationToken.None, check);
+        if (check.IsCompleted)
+        {
+            _diskCheck = null;
+            return await check;
+        }
+
+        var hasProgressed = _disk.CountDeviceWrites() is { } writes ? writes != deviceWrites : HasWalAdvanced();
+        return hasProgressed ? WriteFault.None : WriteFault.DiskHung;
+    }
+
+    /// <summary>Returns whether the WAL position has changed since the last call, and requests a new reading.</summary>
+    private bool HasWalAdvanced()
+    {
+        monitor.RequestPoll();
+        var previous = _lastPosition;
+        _lastPosition = (context.Readings.Latest.Sql as SqlReading.Answered)?.Position ?? previous;
+        return _lastPosition != previous;
+    }
+
+    private async Task<WriteFault> CheckServerAsync(Instant deadline)
+    {
+        var process = context.Postmaster.Process;
+        if (process != _probedProcess)
+        {
+            _probedProcess = process;
+            _connection.Reset();
+        }
+
+        if (process is not ServerProcess.Running { Pid: var pid })
+        {
+            return WriteFault.None;
+        }
+
+        var childTicks = ProcScan.GetExitedChildrenCpuTicks(pid);
+        var outcome = await _connection.CheckAsync(monitor.PidFile, deadline);
+        if (context.Postmaster.Process != process)
+        {
+            return WriteFault.None;
+        }
+
+        if (!outcome.HasResponded)
+        {
+            // A postmaster that reaps backends is working through a flood of connections.
+            return ProcScan.GetExitedChildrenCpuTicks(pid) == childTicks ? WriteFault.NoResponse : WriteFault.None;
+        }
+
+        if (outcome.IsStartingOrStopping != (context.Readings.Latest.Sql is SqlReading.Rejecting))
+        {
+            monitor.RequestPoll();
+        }
+
+        return IsWalStalled(outcome.AwaitedWal, pid) ? WriteFault.WalStalled : WriteFault.None;
+    }
+
+    private bool IsWalStalled(string? awaitedWal, int postmasterPid)
+    {
+        var isUnchanged = awaitedWal is not null && awaitedWal == _lastAwaitedWal;
+        _lastAwaitedWal = awaitedWal;
+
+        // A process that waits for the disk may be creating a WAL segment, which takes long on a slow disk.
+        return isUnchanged && !ProcScan.FindChildren(postmasterPid).Exists(ProcScan.IsBlockedOnDisk);
+    }
+}

@@ -1,0 +1,242 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Rule examples for a server that hangs or cannot take writes.</summary>
+internal static class WriteFaultExamples
+{
+    private static readonly ulong Position = Given.DefaultLsn.Value;
+
+    public static readonly RuleExample[] All =
+    [
+        Expect<Decision.Wait>(
+            ReasonId.Leading,
+            "The write probe has failed only twice",
+            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 2)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultAwaitsTimeout,
+            "The disk has been full for less than ttl",
+            Given.Primary().WithWriteFault(WriteFault.DiskFull, seconds: 29).WithAllPeersPolled()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultAwaitsTimeout,
+            "The disk has been full for ttl, and unwritable_timeout is longer",
+            Overdue()
+                .WithAllPeersPolled()
+                .WithSettings(s => s with { StepDown = new() { Timeout = TimeSpan.FromSeconds(31) } })
+        ),
+        Expect<Decision.PollPeers>(ReasonId.WriteFaultPollingCandidates, "The disk has been full for ttl", Overdue()),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The disk has been full for ttl, and a replica is healthy",
+            Overdue().WithAllPeersPolled()
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The standby leader's server has not responded for ttl",
+            Given
+                .Replica()
+                .WithLeader("b")
+                .WithLease(TimeSpan.Zero)
+                .InStandbyCluster()
+                .NotResponding()
+                .WithWriteFault(WriteFault.NoResponse)
+                .WithAllPeersPolled()
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The leader's server is stopped, and its start would hang",
+            StoppedLeader().WithWriteFault(WriteFault.DiskHung, seconds: 3).WithAllPeersPolled()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultFailoverDisabled,
+            "The disk is full, and unwritable_timeout is off",
+            Overdue().WithAllPeersPolled().WithSettings(s => s with { StepDown = new() { IsEnabled = false } })
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultInPause,
+            "The disk is full during a pause",
+            Overdue().WithAllPeersPolled().Paused()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteProbeFailed,
+            "The disk is full, and the lease has expired during a pause",
+            Overdue().Paused().WithAuthority(new WriteAuthority.None())
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultTooSoon,
+            "The last voluntary failover was 299 s ago",
+            AfterFailover(Overdue(), seconds: 299)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The last voluntary failover was 300 s ago",
+            AfterFailover(Overdue(), seconds: 300)
+        ),
+        Expect<JobSpec.StopForHandover>(
+            ReasonId.SwitchoverStoppingPrimary,
+            "An operator fails over within the minimum interval",
+            AfterFailover(Overdue(), seconds: 1).WithFailoverRequest("", "b")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "The replicas have the same fault",
+            WithFaultyPeer(WithFaultyPeer(Overdue(), "b", Position), "c", Position)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "The replica that would win has the same fault",
+            WithFaultyPeer(Overdue(), "b", Position + 8).WithAllPeersPolled()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "The only reachable replica lags too much",
+            Overdue().WithPeer("b", 0x1000000).WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "Only the asynchronous standby is healthy",
+            Overdue().WithSyncStandbys(quorum: 0, "b").WithUnreachablePeer("b").WithAllPeersPolled()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "Too few quorum standbys respond for an election",
+            Overdue().WithSyncStandbys(quorum: 1, "b", "c").WithUnreachablePeer("b").WithAllPeersPolled()
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "Both quorum standbys respond",
+            Overdue().WithSyncStandbys(quorum: 1, "b", "c").WithAllPeersPolled()
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.SteppedDown,
+            "The server has been fenced because of a write fault",
+            SteppingDown().WithAllPeersPolled()
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.RestartAfterCrash,
+            "The candidates have failed while the server was being fenced",
+            SteppingDown().WithUnreachablePeer("a").WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "A start is blocked on the disk, and the lease is due for renewal",
+            BlockedStart().WithLease(TimeSpan.FromSeconds(11))
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.SteppedDown,
+            "A start is blocked on the disk, and the lease has expired",
+            BlockedStart().WithAuthority(new WriteAuthority.None())
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.SteppingDown,
+            "The server has been fenced, and its WAL has not been read yet",
+            WithWalUnread(SteppingDown())
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.HandoverStopFailed,
+            "A hung server was killed in a switchover, and no candidate is known to have all WAL",
+            AfterFailedStop(isFailover: false)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.SteppedDown,
+            "A hung server was killed in a manual failover",
+            AfterFailedStop(isFailover: true)
+        ),
+        Expect<Decision.KillServer>(
+            ReasonId.ShutdownHangs,
+            "The server has hung for 10 s and is being restarted",
+            Given
+                .Primary()
+                .WithWriteFault(WriteFault.NoResponse, seconds: 10)
+                .WithJob(new JobSpec.StopForRestart(Checkpoint: true))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "The server has hung for 9 s and is being restarted",
+            Given
+                .Primary()
+                .WithWriteFault(WriteFault.NoResponse, seconds: 9)
+                .WithJob(new JobSpec.StopForRestart(Checkpoint: true))
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.KilledProcessesRemain,
+            "The leader's killed processes cannot exit",
+            Given.Primary().Killed()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.KilledProcessesRemain,
+            "A former leader's killed processes cannot exit",
+            Given.Primary().Killed().WithLeader("b")
+        ),
+        Expect<Decision.Exit>(
+            ReasonId.KilledProcessesRemain,
+            "The agent is exiting, and the killed processes cannot exit",
+            Given.Replica().Killed().WithState(s => s.With(new() { IsShutdownRequested = true }))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.PeerIsHealthier,
+            "The disk of a candidate is full, and another one has as much WAL",
+            Candidate().WithWriteFault(WriteFault.DiskFull).WithPeer("c", Position)
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "The disk of a candidate is full, and the other one has less WAL",
+            Candidate().WithWriteFault(WriteFault.DiskFull).WithPeer("c", Position - 8)
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "A candidate with a higher priority has a write fault",
+            Candidate()
+                .WithPeer(
+                    "c",
+                    Position,
+                    tags: t => t with { FailoverPriority = 9 },
+                    change: peer => peer with { HasWriteFault = true }
+                )
+        ),
+    ];
+
+    private static Given Overdue() => Given.Primary().WithWriteFault(WriteFault.DiskFull);
+
+    private static Given StoppedLeader()
+    {
+        var given = Given.Stopped().WithLeader("b").WithLease(TimeSpan.Zero);
+        var directory = (DataDirectory.Initialized)given.Build().Postgres.Directory;
+        return given.WithDirectory(directory with { State = ControlState.InProduction, HasStandbySignal = false });
+    }
+
+    private static Given SteppingDown() => StoppedLeader().WithState(s => s.Apply(new StepDownStarted(Given.Now)));
+
+    private static Given BlockedStart() =>
+        SteppingDown().WithJob(new JobSpec.StartPrimary(Given.Now, TimeSpan.FromMinutes(5), JobSpec.StartAsPrimary));
+
+    private static Given WithWalUnread(Given given) =>
+        given.WithDirectory((DataDirectory.Initialized)given.Build().Postgres.Directory with { WalEnd = null });
+
+    private static Given AfterFailedStop(bool isFailover)
+    {
+        var handover = new Switchover(new("c"), ForShutdown: false) { IsFailover = isFailover };
+        return SteppingDown()
+            .WithAllPeersPolled()
+            .WithState(s => s.With(new() { Operation = handover.WithStep(SwitchoverStep.StopFailed) }));
+    }
+
+    private static Given Candidate() => Given.Replica().WithLeaderLost().WithUnreachablePeer("a");
+
+    private static Given AfterFailover(Given given, int seconds) =>
+        given
+            .WithAllPeersPolled()
+            .WithState(s =>
+                s.With(new() { LastVoluntaryFailover = new(new(5), Given.Now - TimeSpan.FromSeconds(seconds)) })
+            );
+
+    private static Given WithFaultyPeer(Given given, string name, ulong position) =>
+        given.WithPeer(name, position, change: peer => peer with { HasWriteFault = true });
+}
