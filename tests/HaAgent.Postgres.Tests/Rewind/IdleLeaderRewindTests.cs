@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 using static HaAgent.Postgres.Tests.Support.DivergenceSetup;
 
@@ -29,6 +30,9 @@ public class IdleLeaderRewindTests
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
         await FollowAsync(a, b);
         await a.Server.CollectDivergenceFactsAsync(b.Upstream, TestServer.Cancellation);
-        Assert.Single(a.Log.Lines, line => line.Contains("Committed an empty transaction", StringComparison.Ordinal));
+
+        // Nothing is written unless it is needed. pg_rewind 13 writes WAL itself, which may be enough.
+        var commits = a.Log.Lines.Count(line => line.Contains("Committed an empty", StringComparison.Ordinal));
+        Assert.InRange(commits, PostgresInstallation.Major > 13 ? 1 : 0, 1);
     }
 }

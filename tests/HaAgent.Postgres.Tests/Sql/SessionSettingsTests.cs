@@ -22,7 +22,6 @@ public class SessionSettingsTests
         ("idle_in_transaction_session_timeout", "1", 13),
         ("idle_session_timeout", "1", 14),
         ("search_path", "nowhere", 13),
-        ("local_preload_libraries", "missing", 13),
         ("exit_on_error", "on", 13),
         ("temp_file_limit", "0", 13),
         ("work_mem", "64kB", 13),
@@ -51,10 +50,9 @@ public class SessionSettingsTests
                 "ALTER ROLE postgres SET role = powerless",
                 "ALTER ROLE postgres SET session_preload_libraries = missing",
                 "ALTER ROLE postgres SET synchronous_commit = remote_write",
-                // As a server-wide value, this timeout would interrupt the login itself.
-                PostgresInstallation.Major >= 17
-                    ? "ALTER ROLE ALL SET transaction_timeout = 1"
-                    : "SELECT",
+                // As server-wide values, the next two would break streaming replication and the login itself.
+                "ALTER ROLE ALL SET local_preload_libraries = missing",
+                PostgresInstallation.Major >= 17 ? "ALTER ROLE ALL SET transaction_timeout = 1" : "SELECT",
                 .. HostileDefaults
                     .Where(setting => setting.SinceMajor <= PostgresInstallation.Major)
                     .Select(setting => $"ALTER {scope} SET {setting.Name} = '{setting.Value}'"),
