@@ -32,11 +32,7 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var report =
         options.Benchmark == BenchmarkOptions.Footprint
             ? await FootprintBenchmark.RunAsync(haAgent, patroni, options.IdleTime, cancellationToken)
-            : await new FailoverBenchmark(
-                patroni is null ? [haAgent] : [haAgent, patroni],
-                options.Rounds,
-                cancellationToken
-            ).RunAsync(options.Cases);
+            : await new FailoverBenchmark(agents, options.Rounds, cancellationToken).RunAsync(options.Cases);
     Console.WriteLine($"\n{report.ToPlainText()}");
 
     var file = Path.Combine(
