@@ -68,8 +68,8 @@ internal static class WriteFaultRules
     );
 
     /// <summary>
-    /// Returns whether this leader must let its write authority expire: it is stepping down, but a job that could still start a
-    /// primary is blocked on the disk, so releasing the lock early would be unsafe.
+    /// Returns whether this leader must let its write authority expire: it is stepping down, but a job that could still
+    /// start a primary is blocked on the disk, so releasing the lock early would be unsafe.
     /// </summary>
     public static bool MustLetLeaseExpire(NodeView view) =>
         (view.State.WriteHealth.SteppingDownSince is not null || view.IsKilled())

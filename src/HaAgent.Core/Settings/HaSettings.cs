@@ -45,7 +45,7 @@ public sealed record HaSettings
     /// </summary>
     public bool IsPrimaryStartTimeoutSet { get; init; }
 
-    /// <summary>The time limit for a fast shutdown of the primary; zero if not set.</summary>
+    /// <summary>The fixed time limit for a fast shutdown of the primary; zero if not set.</summary>
     public TimeSpan PrimaryStopTimeout { get; init; }
 
     public StepDownSettings StepDown { get; init; } = StepDownSettings.Default;

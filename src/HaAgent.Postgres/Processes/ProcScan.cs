@@ -252,7 +252,9 @@ internal static class ProcScan
     /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
     public static bool IsBlockedOnDisk(int pid) => ReadStatFields(pid) is ["D", ..];
 
-    /// <summary>Whether the process has exited, or will exit before it executes another instruction of its own.</summary>
+    /// <summary>
+    /// Whether the process has exited, or will exit before it executes another instruction of its own.
+    /// </summary>
     public static bool IsKilledOrGone(int pid)
     {
         const string Field = "ShdPnd:"; // proc(5): the signals that are pending for the process, in hexadecimal

@@ -6,8 +6,12 @@ using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Runtime;
 
-/// <summary>Writes and flushes a temporary file on the file systems of the data directory and of <c>pg_wal</c>.</summary>
-/// <remarks>The probe has its own thread and runs one check at a time, so a hung disk blocks only that thread.</remarks>
+/// <summary>
+/// Writes and flushes a temporary file on the file systems of the data directory and of <c>pg_wal</c>.
+/// </summary>
+/// <remarks>
+/// The probe has its own thread and runs one check at a time, so a hung disk blocks only that thread.
+/// </remarks>
 internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) : IDisposable
 {
     /// <summary>

@@ -52,7 +52,9 @@ internal sealed class PostgresConnections(
             configuration().Local.Superuser
         );
 
-    /// <summary>Like <see cref="CreateLocalSource"/>, but neither connecting nor a statement has a time limit.</summary>
+    /// <summary>
+    /// Like <see cref="CreateLocalSource"/>, but neither connecting nor a statement has a time limit.
+    /// </summary>
     public NpgsqlDataSource CreateLocalSourceWithoutTimeouts(Control.PostmasterPidFile? pidFile, string applicationName)
     {
         var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs: 0, database: null);

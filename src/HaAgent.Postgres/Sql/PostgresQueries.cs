@@ -77,7 +77,9 @@ internal static class PostgresQueries
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
         """;
 
-    /// <summary>The flush LSN of a primary if any process waits for a lock that guards the WAL; otherwise NULL.</summary>
+    /// <summary>
+    /// The flush LSN of a primary if any process waits for a lock that guards the WAL; otherwise NULL.
+    /// </summary>
     public const string AwaitedWal = """
         SELECT CASE WHEN NOT pg_is_in_recovery() AND EXISTS (
                    SELECT FROM pg_stat_get_activity(NULL)

@@ -88,6 +88,38 @@ public class StatusPublisherTests
         Assert.Equal(expected, Publish(ended).State);
     }
 
+    [Fact]
+    public void StopsServingAtOnce_AfterFencing()
+    {
+        var fenced = Given
+            .Stopped()
+            .WithLeader("b")
+            .WithLease(TimeSpan.Zero)
+            .WithState(s =>
+                s.Apply(new FenceStarted(IsStartTimeout: false, Given.Now))
+                    .Apply(new FenceEnded(false, MayKeepLease: true, Given.Now))
+            );
+
+        var status = Publish(fenced);
+
+        Assert.True(status.IsLeader(Given.Now));
+        Assert.True(status.ServingUntil <= Given.Now);
+    }
+
+    [Fact]
+    public void StopsServing_ThreeSecondsAfterServerWentDown()
+    {
+        Publish(Given.Stopped().WithLeader("b").WithLease(TimeSpan.Zero));
+        var starting = Given
+            .Primary("b")
+            .StartingUp()
+            .With(view => view with { At = view.At + TimeSpan.FromSeconds(2) });
+
+        Assert.Equal(Given.Now + TimeSpan.FromSeconds(3), Publish(starting).ServingUntil);
+        Assert.Equal(Instant.Never, Publish(Given.Primary("b")).ServingUntil);
+        Assert.Equal(Instant.Never, Publish(Given.Primary("b").NotResponding()).ServingUntil);
+    }
+
     private NodeStatus Publish(NodeView view)
     {
         _publisher.Publish(view, Decider.Decide(view), nextRun: default);

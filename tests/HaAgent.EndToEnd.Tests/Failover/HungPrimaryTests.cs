@@ -128,6 +128,29 @@ public class HungPrimaryTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
+    [Fact]
+    public async Task ReportsFault_WhenFileSystemFails()
+    {
+        Assert.SkipWhen(LoopVolume.UnavailableReason is not null, LoopVolume.UnavailableReason ?? "");
+        await PrepareAsync(CreateOptions(TimeoutSeconds) with { Nodes = 1 });
+        var leader = Cluster.Nodes[0];
+        using var volume = await LoopVolume.MountAsync(Path.Combine(leader.RootDirectory, "volume"), 300);
+        leader.WriteConfiguration(
+            leader.Configuration with
+            {
+                DataDirectory = Path.Combine(volume.MountPoint, "data"),
+            }
+        );
+        leader.Start();
+        await Cluster.WaitForLeaderAsync(leader, LongTimeout);
+
+        // Suspend the server, because its next write would crash it before the probe has failed often enough.
+        SuspendPostgres(leader);
+        await volume.AbortAsync();
+
+        await WaitForFaultAsync(leader, "disk_failed");
+    }
+
     private static ClusterOptions CreateOptions(JsonNode timeout) =>
         new()
         {

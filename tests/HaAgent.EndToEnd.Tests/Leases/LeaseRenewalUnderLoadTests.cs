@@ -15,6 +15,9 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
     {
         CanBlockAgents = true,
 
+        // PostgreSQL is suspended throughout the test, which would otherwise cause a failover.
+        DcsOverrides = new() { ["haagent"] = new JsonObject { ["unwritable_timeout"] = "off" } },
+
         // A short log queue overflows soon after the process that reads the log is suspended.
         LocalOverrides = new JsonObject { ["log"] = new JsonObject { ["max_queue_size"] = 1 } },
     };

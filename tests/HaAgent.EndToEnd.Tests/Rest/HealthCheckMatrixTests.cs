@@ -87,7 +87,7 @@ public class HealthCheckMatrixTests : ClusterTestBase
         ),
         (
             "primary whose postmaster hangs",
-            "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓",
+            "· ✓ ·  · ·  · ·  · ·   ·   ✓ ✓",
             driver => driver.SuspendPostmasterAsync(),
             ""
         ),
@@ -111,13 +111,13 @@ public class HealthCheckMatrixTests : ClusterTestBase
         ),
         (
             "primary, holds the lock, PostgreSQL restarts",
-            "✓ ✓ ·  · ✓  · ·  · ✓   ✓   · ✓",
+            "· ✓ ·  · ·  · ·  · ·   ·   · ✓",
             driver => driver.BlockRestartAsync(),
             ""
         ),
         (
             "primary, holds the lock, starts after a crash",
-            "✓ ✓ ·  · ✓  · ·  · ✓   ✓   · ✓",
+            "· ✓ ·  · ·  · ·  · ·   ·   · ✓",
             driver => driver.BlockStartAfterCrashAsync(),
             ""
         ),

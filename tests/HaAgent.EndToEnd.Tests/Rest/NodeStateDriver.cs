@@ -29,6 +29,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
             UseWitness = false,
             LoopWaitSeconds = 2,
             RetryTimeoutSeconds = 3,
+            DcsOverrides = new() { ["haagent"] = new JsonObject { ["unwritable_timeout"] = "off" } },
         };
 
     /// <summary>
@@ -178,8 +179,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         await ChangeConfigAsync(new() { ["synchronous_mode"] = null });
         await WaitForStatusAsync(B, "is asynchronous", p => p["quorum_standby"] is null);
         Suspend(A.FindPostmasterPid()!.Value);
-        await cluster.WaitForCyclesAsync(2, WaitTimeout);
-        return A;
+        return await WaitUntilNotServingAsync();
     }
 
     /// <summary>
@@ -208,7 +208,8 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         await cluster.WaitForReplicasAsync(1, WaitTimeout); // the other replica has noloadbalance
         await SuspendWhenRunningAsync(A, "walwriter", () => FindProcesses(A, "walwriter"));
         _pendingRequest = A.Rest.PostAsync("/restart", []);
-        return await WaitForStatusAsync(A, "restarts", p => HasValue(p, "state", "restarting"));
+        await WaitForStatusAsync(A, "restarts", p => HasValue(p, "state", "restarting"));
+        return await WaitUntilNotServingAsync();
     }
 
     /// <summary>
@@ -225,7 +226,8 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 
         // Kill only once, because the processes of the restarted server must survive.
         A.GetPostgresProcesses().ToList().ForEach(process => LinuxProcesses.Send(process.Pid, Signal.Kill));
-        return await WaitForStatusAsync(A, "starts", p => HasValue(p, "state", "starting"));
+        await WaitForStatusAsync(A, "starts", p => HasValue(p, "state", "starting"));
+        return await WaitUntilNotServingAsync();
     }
 
     /// <summary>
@@ -397,6 +399,15 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         {
             Suspend(process.Pid);
         }
+    }
+
+    /// <summary>Waits for the few seconds after which the leader stops passing <c>/primary</c>.</summary>
+    private async Task<TestNode> WaitUntilNotServingAsync()
+    {
+        await Eventually.HoldsAsync("/primary fails", WaitTimeout, async () =>
+            await A.Rest.CheckHealthAsync("/primary") == 503
+        );
+        return A;
     }
 
     private void Suspend(int pid)

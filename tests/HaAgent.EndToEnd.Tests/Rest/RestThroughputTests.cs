@@ -63,8 +63,10 @@ public class RestThroughputTests : ClusterTestBase
                 idle: 1000,
                 slow: 200
             );
-            Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
-            var degraded = await HttpLoadResult.RunAsync(url);
+
+            // Unlike /primary, this check does not fail when PostgreSQL hangs.
+            Assert.Equal(200, await leader.Rest.CheckHealthAsync("/leader"));
+            var degraded = await HttpLoadResult.RunAsync($"http://127.0.0.1:{leader.Configuration.RestPort}/leader");
             TestArtifacts.RecordMeasurement(
                 "health checks per second during the outage",
                 degraded.RequestsPerSecond,

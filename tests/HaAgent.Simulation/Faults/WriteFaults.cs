@@ -3,7 +3,9 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Faults that leave a server alive but unable to take writes, for longer than <c>unwritable_timeout</c>.</summary>
+/// <summary>
+/// Faults that leave a server alive but unable to take writes, for longer than <c>unwritable_timeout</c>.
+/// </summary>
 internal static class WriteFaults
 {
     private const int MinHits = 15;

@@ -1,6 +1,8 @@
 namespace HaAgent.Testing.Processes;
 
-/// <summary>An ext4 file system on a loop device, which a test can freeze without affecting the machine's disk.</summary>
+/// <summary>
+/// An ext4 file system on a loop device, which a test can freeze without affecting the machine's disk.
+/// </summary>
 public sealed class LoopVolume : IDisposable
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
@@ -22,7 +24,9 @@ public sealed class LoopVolume : IDisposable
             2
         ];
 
-    /// <summary>Mounts a new volume that belongs to the service user. Its image file is next to the mount point.</summary>
+    /// <summary>
+    /// Mounts a new volume that belongs to the service user. Its image file is next to the mount point.
+    /// </summary>
     public static async Task<LoopVolume> MountAsync(string mountPoint, int mebibytes)
     {
         var image = mountPoint + ".img";
@@ -42,6 +46,9 @@ public sealed class LoopVolume : IDisposable
         _isFrozen = true;
         return RunAsync("/sbin/fsfreeze", "--freeze", MountPoint);
     }
+
+    /// <summary>Makes every later write fail, as after an error in the file system's journal.</summary>
+    public Task AbortAsync() => RunAsync(InstalledPrograms.Mount, "-o", "remount,abort", MountPoint);
 
     public void Thaw()
     {

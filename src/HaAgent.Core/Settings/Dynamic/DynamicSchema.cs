@@ -56,7 +56,10 @@ internal static partial class DynamicSchema
         ShowsValue = true,
     };
 
-    private static readonly SettingConstraint Misplaced = new("must be nested in the haagent section", _ => false);
+    private static readonly SettingConstraint Misplaced = new("must be nested in the haagent section", _ => false)
+    {
+        ShowsValue = true,
+    };
 
     private static readonly SettingConstraint UnwritableTimeout = new(
         $"must be off, or a whole number of seconds from {StepDownSettings.MinTimeoutSeconds} to {HaSettings.MaxTimeoutSeconds}",

@@ -1,0 +1,132 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Processes;
+using Npgsql;
+
+namespace HaAgent.Postgres.Tests.Runtime;
+
+/// <summary>Tests the write probe, and the detection of a hung checkpointer, with one real server.</summary>
+public class WriteProbeTests
+{
+    private const string InsertLsn = "SELECT pg_current_wal_insert_lsn()::text";
+
+    [Fact]
+    public async Task GeneratesNoWalAndLeavesNoFile()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+
+        // The server logs its running transactions every 15 s after any activity, so compare short periods.
+        await Eventually.HoldsAsync(
+            "five rounds change nothing",
+            TestServer.WaitTimeout,
+            async () =>
+            {
+                var before = await a.QueryAsync(InsertLsn);
+                for (var round = 0; round < 5; round++)
+                {
+                    Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+                }
+
+                return await a.QueryAsync(InsertLsn) == before;
+            },
+            TestServer.Cancellation
+        );
+        Assert.Empty(Directory.GetFiles(a.Options.DataDirectory, "pgsql_tmp*"));
+    }
+
+    [Fact]
+    public async Task ReportsNoResponse_OnlyWhilePostmasterIsStopped()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await WhileSuspendedAsync(a.Pid, async () =>
+        {
+            for (var round = 0; round < 3; round++)
+            {
+                Assert.Equal(
+                    WriteFault.NoResponse,
+                    (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(0.2))).Server
+                );
+            }
+        });
+
+        Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+    }
+
+    [Fact]
+    public async Task Succeeds_WhenServerRefusesTheLogin()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.QueryAsync("ALTER ROLE CURRENT_USER NOLOGIN");
+
+        Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+    }
+
+    [Fact]
+    public async Task ReportsStalledWal_WhenStoppedBackendHoldsTheLock()
+    {
+        // With commit_delay, a committing backend sleeps while it holds the lock for writing WAL.
+        await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
+            configuration["postgresql"]!["parameters"]!["fsync"] = true
+        );
+        await using var source = a.CreateDataSource();
+        await using var holder = await source.OpenConnectionAsync(TestServer.Cancellation);
+        await using var prepare = new NpgsqlCommand(
+            "CREATE TABLE t(); SET commit_delay = 100000; SET commit_siblings = 0",
+            holder
+        );
+        await prepare.ExecuteNonQueryAsync(TestServer.Cancellation);
+        await using var commits = new NpgsqlCommand(
+            "DO $$BEGIN FOR i IN 1..20 LOOP INSERT INTO t DEFAULT VALUES; COMMIT; END LOOP; END$$",
+            holder
+        );
+        var committing = commits.ExecuteNonQueryAsync(TestServer.Cancellation);
+        await Eventually.HoldsAsync(
+            "the backend commits",
+            TestServer.WaitTimeout,
+            async () => await a.QueryAsync("SELECT (count(*) > 0)::text FROM t") == "true",
+            TestServer.Cancellation
+        );
+
+        Task blocked = Task.CompletedTask;
+        await WhileSuspendedAsync(holder.ProcessID, () =>
+        {
+            blocked = a.QueryAsync("INSERT INTO t DEFAULT VALUES");
+            return Eventually.HoldsAsync("the probe reports the stall", TestServer.WaitTimeout, async () =>
+                (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server == WriteFault.WalStalled
+            );
+        });
+
+        await Task.WhenAll(committing, blocked);
+        Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+    }
+
+    [Fact]
+    [Slow]
+    public async Task CheckpointFailsEarly_WhenCheckpointerIsStopped()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        var checkpointer = LinuxProcesses
+            .FindByWorkingDirectory(a.Options.DataDirectory)
+            .Single(process => process.Title.Contains("checkpointer", StringComparison.Ordinal));
+
+        await WhileSuspendedAsync(checkpointer.Pid, async () =>
+        {
+            var result = await a.Server.CheckpointAsync(TimeSpan.FromMinutes(1), TestServer.Cancellation);
+            Assert.Contains("the checkpointer has made no progress", result.Detail, StringComparison.Ordinal);
+        });
+    }
+
+    private static async Task WhileSuspendedAsync(int pid, Func<Task> action)
+    {
+        LinuxProcesses.Send(pid, Signal.Stop);
+        try
+        {
+            await action();
+        }
+        finally
+        {
+            LinuxProcesses.Send(pid, Signal.Continue);
+        }
+    }
+}
