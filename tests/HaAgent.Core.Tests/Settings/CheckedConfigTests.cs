@@ -30,6 +30,12 @@ public class CheckedConfigTests
     [InlineData("""{"haagent":{"unwritable_timeout":0}}""", "haagent.unwritable_timeout = '0': must be off, or")]
     [InlineData("""{"haagent":{"min_failover_interval":-1}}""", "haagent.min_failover_interval = '-1': must be")]
     [InlineData("""{"unwritable_timeout":30}""", "unwritable_timeout = '30': must be nested")]
+    [InlineData(
+        """{"haagent":{"failover_profile":"quick"}}""",
+        "haagent.failover_profile = 'quick': must be default or"
+    )]
+    [InlineData("""{"haagent.failover_profile":"fast"}""", "haagent.failover_profile = 'fast': must be nested in")]
+    [InlineData("""{"failover_profile":"fast"}""", "failover_profile = 'fast': must be nested in")]
     [InlineData("""{"ttl":null}""", "ttl = 'null': must be")]
     [InlineData("""{"loop_wait":0}""", "loop_wait = '0': must be")]
     [InlineData("""{"primary_start_timeout":1e999}""", "primary_start_timeout = '1e999': must be")]
@@ -61,6 +67,7 @@ public class CheckedConfigTests
     [InlineData("""{"synchronous_mode":"qorum"}""", false, true)]
     [InlineData("""{"standby_cluster":["h"]}""", false, true)]
     [InlineData("""{"pause":"maybe"}""", false, true)]
+    [InlineData("""{"haagent":{"failover_profile":"quick"}}""", false, true)]
     [InlineData("""{"synchronous_mode":"qorum"}""", true, false)]
     [InlineData("""{"ttl":"x","maximum_lag_on_failover":"1MB"}""", false, false)]
     public void MakesMemberIneligible_WhenCriticalSettingIsInvalidWithoutLastGoodValue(

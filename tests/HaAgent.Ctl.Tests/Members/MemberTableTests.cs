@@ -270,6 +270,30 @@ public class MemberTableTests
         );
     }
 
+    [Theory]
+    [InlineData(
+        """{"features":["short-ttl"],"ttl":5}""",
+        "in force (ttl=5, loop_wait=1, retry_timeout=2, failsafe_mode=on)"
+    )]
+    [InlineData("""{"features":["short-ttl"]}""", "not in force, because the leader n0 does not use it yet")]
+    [InlineData("null", "not in force, because member n0 does not support it (feature short-ttl)")]
+    [InlineData(
+        """{"features":["short-ttl"],"short_ttl_blocked_by":"p"}""",
+        "not in force, because member p does not support it (feature short-ttl) and was seen within the last hour"
+    )]
+    public async Task ShowsWhetherFailoverProfileIsInForce(string agentFields, string expected)
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["config"] = """{"ttl":30,"haagent":{"failover_profile":"fast"}}""";
+        foreach (var key in new[] { "members/n0", "members/n1", "members/n2" })
+        {
+            cluster[key] = $$"""{"state":"running","haagent":{{agentFields}}}""";
+        }
+
+        var result = await new InProcessCtl(cluster).RunAsync("list", "batman");
+        Assert.EndsWith($" Timing: failover profile \"fast\" is {expected}\n", result.Out, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ShowsMaintenanceModeAndScheduledSwitchoverInFooter()
     {

@@ -29,7 +29,9 @@ public class StatusDocumentsTests
                 + "\"pending_restart_reason\": {\"wal_level\": {\"old_value\": \"replica\", \"new_value\": \"logical\"}}, "
                 + "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, "
                 + "\"haagent\": {\"version\": \"0.0.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
-                + $"\"process\": \"{StatusDocument.ProcessToken}\", \"cluster_timeline\": 0}}}}",
+                + $"\"process\": \"{StatusDocument.ProcessToken}\", \"cluster_timeline\": 0, "
+                + "\"timing\": {\"failover_profile\": \"default\", \"ttl\": 30, \"loop_wait\": 10, "
+                + "\"retry_timeout\": 10, \"failsafe_mode\": false}}}",
             (await api.SendAsync("GET", "/")).Body
         );
     }
