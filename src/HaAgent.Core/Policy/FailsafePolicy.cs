@@ -107,13 +107,15 @@ internal static class FailsafePolicy
         ];
 
     /// <summary>
-    /// Returns the timeout of a failsafe request. It is at most a quarter of the time until the write authority
-    /// expires.
+    /// Returns the timeout of a failsafe request: the time until fencing is due, but at least a quarter of the time
+    /// until the write authority expires, and at most <see cref="MaxRequestTimeout"/>.
     /// </summary>
+    /// <remarks>With a short <c>ttl</c> there is no time for a second round after a timeout, so the first gets all of it.</remarks>
     public static TimeSpan GetRequestTimeout(NodeView view)
     {
-        var quarter = (view.Authority.Until - view.At) / 4;
-        return quarter < MaxRequestTimeout ? quarter : MaxRequestTimeout;
+        var (untilFencing, quarter) = (view.Authority.FenceAt - view.At, (view.Authority.Until - view.At) / 4);
+        var timeout = untilFencing > quarter ? untilFencing : quarter;
+        return timeout < MaxRequestTimeout ? timeout : MaxRequestTimeout;
     }
 
     private static bool NeedsFailsafe(NodeView view)

@@ -37,6 +37,14 @@ public class FailsafeLeaderTests
         );
 
     [Fact]
+    public void WaitsForMembersUntilFencingIsDue_WhenLeaseIsShort()
+    {
+        var lease = LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(2.3), TimeSpan.FromSeconds(5));
+        var leader = Given.Primary().WithAuthority(new WriteAuthority.Lease(lease));
+        Assert.Equal(lease.FenceAt - Given.Now, FailsafePolicy.GetRequestTimeout(leader));
+    }
+
+    [Fact]
     public void FencesInTime_WhenOneMemberIsUnreachable()
     {
         using var node = Leader();
