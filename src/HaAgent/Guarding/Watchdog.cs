@@ -197,31 +197,30 @@ internal sealed class Watchdog : IDisposable
         var device = _device ??= _openDevice(_options);
         _deviceMayBeRunning = false;
         device.RequestTimeout(seconds);
-        if (
-            isNewlyOpened
-            && !(device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining))
-        )
-        {
-            if (device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, _ttl()))
-            {
-                // The device's minimum timeout is too long for the remaining lease time. Try again after the next
-                // renewal.
-                StopDevice();
-                return;
-            }
-
-            throw new IOException($"{_options.Device} cannot be set to reset this host after {seconds} s");
-        }
-
-        if (WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining))
+        if (FitsInto(remaining))
         {
             device.SendKeepalive();
+        }
+        else if (!FitsInto(_ttl()))
+        {
+            // No renewal can help. This also applies to an open device after ttl was lowered: without keepalives, it
+            // would reset a healthy host.
+            throw new IOException($"{_options.Device} cannot be set to reset this host after {seconds} s");
+        }
+        else if (isNewlyOpened)
+        {
+            // The device's minimum timeout is too long for the remaining lease time. Try again after the next renewal.
+            StopDevice();
+            return;
         }
 
         if (isNewlyOpened)
         {
             GuardLog.WatchdogActivated(_log, _options.Device);
         }
+
+        bool FitsInto(TimeSpan lease) =>
+            device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, lease);
     }
 
     private void StopIfRunning()

@@ -168,6 +168,27 @@ public sealed class WatchdogTests : IDisposable
     }
 
     [Fact]
+    public void StopsDevice_WhenTtlIsLoweredBelowItsMinimumTimeout()
+    {
+        var ttl = Ttl;
+        using var watchdog = new Watchdog(
+            Required,
+            false,
+            () => ttl,
+            _clock,
+            _log,
+            options => new MinFiveSecondsDevice(options.Device)
+        );
+        watchdog.TryArm(GetLeaseEnd(Now));
+        _device.ReadCommands();
+
+        ttl = TimeSpan.FromSeconds(5);
+        watchdog.TryArm(LeaseTimes.From(Now, ttl).LeaseEnd);
+        Assert.Equal("V", _device.ReadCommands());
+        Assert.Equal($"{_device.Path} cannot be set to reset this host after 3 s", watchdog.Problem);
+    }
+
+    [Fact]
     public void StopsDevice_WhenReloadTurnsItOff()
     {
         using var watchdog = Create(Required);
