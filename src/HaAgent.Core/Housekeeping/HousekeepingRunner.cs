@@ -137,8 +137,7 @@ internal sealed class HousekeepingRunner(
                 await WriteMemberAsync(view, member, deadline, cancellationToken);
                 break;
             case HousekeepingTask.RenewSession:
-                HandleResult(task, await dcs.RenewSessionAsync(deadline, cancellationToken));
-                loop.Node.Apply(new SessionRenewalAttempted(view.At));
+                await RenewSessionAsync(view, task, deadline, cancellationToken);
                 break;
             case HousekeepingTask.WriteStatus status:
                 HandleResult(
@@ -216,6 +215,19 @@ internal sealed class HousekeepingRunner(
             task,
             await dcs.WriteAsync(DcsRecord.RecreatedSlots, task.Json, task.ExpectedVersion, deadline, cancellationToken)
         );
+
+    private async Task RenewSessionAsync(
+        NodeView view,
+        HousekeepingTask task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var sentAt = Instant.Now(loop.Clock);
+        var outcome = await dcs.RenewSessionAsync(deadline, cancellationToken);
+        HandleResult(task, outcome);
+        loop.Node.Apply(new SessionRenewalAttempted(view.At, sentAt, IsRenewed: outcome == WriteOutcome.Written));
+    }
 
     private async Task WriteFailsafeAsync(
         HousekeepingTask.WriteFailsafe task,

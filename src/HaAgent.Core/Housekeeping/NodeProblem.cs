@@ -27,7 +27,12 @@ internal static class NodeProblem
         ?? PromotionDeadline.DescribeProblem(view)
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
-        ?? FindLogicalSlotProblem(view);
+        ?? FindLogicalSlotProblem(view)
+        ?? FindMarginProblem(view);
+
+    /// <summary>With Patroni's timing, a restart of etcd is no reason for an alert, so the warning is only logged.</summary>
+    private static string? FindMarginProblem(NodeView view) =>
+        view.State.Dcs.ShortTiming.IsActive ? view.State.Housekeeping.MarginProblem : null;
 
     private static string? FindDataSafetyProblem(NodeView view)
     {

@@ -1,4 +1,5 @@
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Leadership;
 
@@ -47,6 +48,14 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
         var maxInterval = FenceAt - SentAt - retryTimeout;
         var interval = maxInterval < loopWait ? maxInterval : loopWait;
         return Max(interval, MinRenewalInterval);
+    }
+
+    /// <summary>Returns by how much a renewal can be delayed before the primary is fenced.</summary>
+    public static TimeSpan GetRenewalMargin(Timing timing)
+    {
+        ArgumentNullException.ThrowIfNull(timing);
+        var times = From(Instant.Zero, timing.Ttl);
+        return times.FenceAt - times.SentAt - times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
     }
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;

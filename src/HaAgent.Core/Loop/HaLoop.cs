@@ -52,8 +52,10 @@ public sealed class HaLoop : IDisposable
     private readonly NodeRecordSaver _nodeRecord;
     private readonly WriteProber _writeProber;
     private readonly LoopMeter _meter = new();
+    private readonly TimingMarginMonitor _margins;
     private readonly ILogger _logger;
     private Instant _nextTick;
+    private Instant? _plannedWakeUp;
     private LeaseGuardCommand? _lastGuardCommand;
     private bool _shutdownRequested;
     private bool _isNameTaken;
@@ -70,6 +72,7 @@ public sealed class HaLoop : IDisposable
         var renewalMeter = new RenewalMeter(_logger);
         var handlers = CreateEffectHandlers(loop, renewalMeter);
         var housekeepers = CreateHousekeepers(loop);
+        _margins = new TimingMarginMonitor(loop, _meter);
         _jobs = handlers.Jobs;
         _failsafe = handlers.Failsafe;
         _nodeRecord = housekeepers.NodeRecord;
@@ -97,6 +100,7 @@ public sealed class HaLoop : IDisposable
         _jobs.Ended += (job, result, _) =>
             _faults.Run("the response to a request", () => handlers.Requests.OnJobEnded(job, result));
         _node.EventApplied += ExtendGuardDeadline;
+        _node.EventApplied += (nodeEvent, _) => _margins.OnEventApplied(nodeEvent);
         dependencies.Dcs.Changed += _ => _wake.Set();
         dependencies.Postgres.Changed += _wake.Set;
         dependencies.Requests.Enqueued += _wake.Set;
@@ -256,10 +260,12 @@ public sealed class HaLoop : IDisposable
         }
 
         _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _isNameTaken)));
+        CheckMargins(now);
         var until = _cycle.Run(isTick, _nextTick);
         UpdateGuard();
         ApplyLoweredLoopWait();
         _meter.RecordCycle(Now - now);
+        _margins.RecordStall(Now - now);
         if (_node.ExitCode is not null)
         {
             return;
@@ -267,6 +273,15 @@ public sealed class HaLoop : IDisposable
 
         _faults.Run("the status for the service manager", () => CycleCompleted?.Invoke());
         await SleepAsync(until);
+    }
+
+    private void CheckMargins(Instant wokenAt)
+    {
+        if (_cycle.LastView is { } lastView && _plannedWakeUp is { } planned)
+        {
+            _margins.RecordStall(wokenAt - planned);
+            _faults.Run("the check of the timing margins", () => _margins.Check(lastView with { At = wokenAt }));
+        }
     }
 
     private async Task SleepAsync(Instant? until)
@@ -294,6 +309,7 @@ public sealed class HaLoop : IDisposable
 
         // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
         next = Instant.Max(next, Now + MinimumSleep);
+        _plannedWakeUp = next;
         var probeAt = _nextTick - ProbeLeadTime;
         if (Now < probeAt && probeAt < next)
         {

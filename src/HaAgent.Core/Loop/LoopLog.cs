@@ -73,6 +73,9 @@ internal static partial class LoopLog
     )]
     public static partial void ShortTimingEnded(ILogger logger, string current);
 
+    [LoggerMessage(EventId = 1831, Message = "A delay came close to the margin of {Current}: {Problem}")]
+    public static partial void TimingMarginIsSmall(ILogger logger, LogLevel level, Timing current, string problem);
+
     [LoggerMessage(EventId = 2001, Message = "{Reason} (rule {RuleId})")]
     public static partial void Decided(ILogger logger, LogLevel level, string reason, string ruleId, ReasonId reasonId);
 

@@ -27,6 +27,12 @@ internal sealed class LoopMeter
         };
     }
 
+    public void RecordDcsWarning() =>
+        Statistics = Statistics with { DcsMarginWarnings = Statistics.DcsMarginWarnings + 1 };
+
+    public void RecordSchedulingWarning() =>
+        Statistics = Statistics with { SchedulingMarginWarnings = Statistics.SchedulingMarginWarnings + 1 };
+
     /// <summary>Records the end of a cycle.</summary>
     /// <param name="duration">How long the loop was awake.</param>
     public void RecordCycle(TimeSpan duration) =>

@@ -16,7 +16,13 @@ namespace HaAgent.Core.Node;
 public sealed record MemberRecordWritten(string Json, bool IsWritten, Timing? DcsTiming, Instant At) : NodeEvent;
 
 /// <summary>An attempt to renew the lease of the member key has ended, successfully or not.</summary>
-public sealed record SessionRenewalAttempted(Instant At) : NodeEvent;
+/// <param name="At">When the attempt was planned.</param>
+/// <param name="SentAt">When the attempt was passed to the DCS client.</param>
+public sealed record SessionRenewalAttempted(Instant At, Instant SentAt, bool IsRenewed) : NodeEvent;
+
+/// <summary>The recent delays have been compared with the renewal margin.</summary>
+/// <param name="Problem">A warning for the operator, or null if no recent delay came close to the margin.</param>
+public sealed record TimingMarginChecked(string? Problem) : NodeEvent;
 
 /// <summary>An attempt to write <c>/status</c> has ended, successfully or not.</summary>
 public sealed record StatusWriteAttempted(Instant At) : NodeEvent;

@@ -48,6 +48,9 @@ public sealed record HousekeepingState
     /// <summary>A warning that too few members can be synchronous standbys, or null.</summary>
     public string? StandbyShortfall { get; private init; }
 
+    /// <summary>A warning about a recent delay that came close to the renewal margin, or null.</summary>
+    public string? MarginProblem { get; private init; }
+
     /// <summary>When the agent last tried to create, advance or drop replication slots.</summary>
     public Instant? SlotsChangedAt { get; private init; }
 
@@ -98,6 +101,8 @@ public sealed record HousekeepingState
     internal HousekeepingState WithOversizedSlot(string? slotName) => this with { OversizedSlot = slotName };
 
     internal HousekeepingState WithStandbyShortfall(string? shortfall) => this with { StandbyShortfall = shortfall };
+
+    internal HousekeepingState WithMarginProblem(string? problem) => this with { MarginProblem = problem };
 
     internal HousekeepingState WithSlotsChanged(Instant at) => this with { SlotsChangedAt = at };
 

@@ -180,6 +180,7 @@ public sealed partial record NodeState
         {
             MemberRecordWritten written => ApplyMemberKeyWrite(written),
             SessionRenewalAttempted renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
+            TimingMarginChecked check => this with { Housekeeping = Housekeeping.WithMarginProblem(check.Problem) },
             StatusWriteAttempted written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
             StandbysCounted counted => this with
             {

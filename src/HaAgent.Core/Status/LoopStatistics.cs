@@ -18,6 +18,12 @@ public sealed record LoopStatistics
     public ImmutableSortedDictionary<ReasonId, long> DecisionCounts { get; init; } =
         ImmutableSortedDictionary<ReasonId, long>.Empty;
 
+    /// <summary>The number of renewals that took more than a quarter of the renewal margin.</summary>
+    public long DcsMarginWarnings { get; init; }
+
+    /// <summary>The number of stalls of the loop that lasted more than a quarter of the renewal margin.</summary>
+    public long SchedulingMarginWarnings { get; init; }
+
     /// <summary>The number of unexpected exceptions that were logged without stopping the agent.</summary>
     public long InternalErrors { get; init; }
 

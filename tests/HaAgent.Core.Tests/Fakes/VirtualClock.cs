@@ -40,6 +40,9 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
         Assert.True(condition(), $"the condition did not hold within {timeout}");
     }
 
+    /// <summary>Advances the clock without running any timer, as if the process were not scheduled.</summary>
+    public void Stall(TimeSpan duration) => _ticks += duration.Ticks;
+
     public void Dispose() => EventLoop.Dispose();
 
     private void RunUntil(Instant end, Func<bool> condition, Action? first)

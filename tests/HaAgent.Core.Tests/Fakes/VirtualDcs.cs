@@ -22,8 +22,6 @@ internal enum NetworkState
 /// </summary>
 internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
 {
-    private static readonly TimeSpan OneWayLatency = TimeSpan.FromMilliseconds(2);
-
     private readonly SortedDictionary<string, (Member Member, long Lease)> _members = new(StringComparer.Ordinal);
     private readonly Dictionary<long, Instant> _leaseExpiries = [];
     private long _revision = 1;
@@ -34,6 +32,8 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     public event Action<DcsChange>? Changed;
 
     public NetworkState NetworkState { get; set; }
+
+    public TimeSpan OneWayLatency { get; set; } = TimeSpan.FromMilliseconds(2);
 
     public ConfigDocument? Config { get; private set; }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 
 namespace HaAgent.Rest.Metrics;
@@ -61,6 +62,7 @@ internal static class HaAgentMetrics
         );
         WriteFaults(metrics, status);
         WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
+        WriteTiming(metrics, status);
         WriteProcess(metrics, process);
     }
 
@@ -96,6 +98,30 @@ internal static class HaAgentMetrics
             "haagent_lease_renewal_answer_seconds",
             "Time from sending a lease renewal until the HA loop knew its result.",
             status?.RenewalLatencies ?? DelayHistogram.Empty
+        );
+    }
+
+    private static void WriteTiming(MetricsWriter metrics, NodeStatus? status)
+    {
+        var timing = (status?.Settings ?? HaSettings.Default).Timing;
+        var statistics = status?.Statistics ?? LoopStatistics.None;
+        metrics.WriteGauge("haagent_ttl_seconds", "The ttl in force on this node.", MetricsWriter.Format(timing.Ttl));
+        metrics.WriteFlag(
+            "haagent_short_timing_blocked",
+            "Value is 1 while the configured failover profile or short ttl is not in force on this node.",
+            status?.TimingObstacle is not null
+        );
+        metrics.WriteGauge(
+            "haagent_renewal_margin_seconds",
+            "Delay of a lease renewal after which the primary is fenced.",
+            MetricsWriter.Format(LeaseTimes.GetRenewalMargin(timing))
+        );
+        metrics.WriteLabeled(
+            "haagent_timing_margin_warnings_total",
+            "counter",
+            "Slow renewals and stalls of the HA loop that used more than a quarter of the renewal margin.",
+            "cause",
+            [("dcs", Format(statistics.DcsMarginWarnings)), ("scheduling", Format(statistics.SchedulingMarginWarnings))]
         );
     }
 
