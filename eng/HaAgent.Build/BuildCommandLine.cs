@@ -122,6 +122,7 @@ internal static class BuildCommandLine
             CreateFixedVerb("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers)
         );
         soak.Add(CreateOverloadVerb(suites));
+        soak.Add(CreateProfileSoakVerb(suites));
         return soak;
 
         Command CreateFixedVerb(string name, string description, TestSuite suite) =>
@@ -158,6 +159,14 @@ internal static class BuildCommandLine
         return command.WithAction(result =>
             suites.SoakAsync(SoakSuites.Overload(result.GetValue(minutes), result.GetValue(timeout)))
         );
+    }
+
+    private static Command CreateProfileSoakVerb(SuiteVerbs suites)
+    {
+        var minutes = new Argument<int>("minutes") { Description = "The duration.", DefaultValueFactory = _ => 30 };
+        var command = CreateVerb("profile", "False failovers with the fast profile, under CPU load and etcd restarts.");
+        command.Add(minutes);
+        return command.WithAction(result => suites.SoakAsync(SoakSuites.FastProfile(result.GetValue(minutes))));
     }
 
     private static Command CreateBenchVerb(ProgramVerbs programs)

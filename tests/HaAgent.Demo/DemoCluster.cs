@@ -7,17 +7,14 @@ internal static class DemoCluster
 {
     private const string Password = "demo";
 
-    /// <summary>Uses Patroni's default timing settings, and the well-known ports if they are free.</summary>
+    /// <summary>Uses the fast failover profile, and the well-known ports if they are free.</summary>
     public static ClusterOptions Options { get; } =
-        new()
+        ClusterOptions.FastProfile with
         {
             Scope = "demo",
             UseHaProxy = true,
             UseWitness = false,
             Password = Password,
-            TtlSeconds = 30,
-            LoopWaitSeconds = 10,
-            RetryTimeoutSeconds = 10,
             PreferredPorts = new PreferredPorts(
                 Rest: 8008,
                 Postgres: 5432,

@@ -109,7 +109,7 @@ internal sealed class FailoverDemo(TestCluster cluster)
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (ttl {DemoCluster.Options.TtlSeconds} s).\n"
+                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (failover profile \"fast\", ttl 5 s).\n"
             )
         );
     }

@@ -23,6 +23,14 @@ internal static class SoakSuites
             .WithArguments("-explicit", "only")
             .WithVariable("HAAGENT_OVERLOAD", $"{minutes},{timeoutSeconds}");
 
+    public static TestSuite FastProfile(int minutes) =>
+        SelectTests("FastProfileSoakTests.")
+            .WithArguments("-explicit", "only")
+            .WithVariable("HAAGENT_SOAK_SECONDS", $"{minutes * 60}") with
+        {
+            Timeout = TimeSpan.FromMinutes(minutes + 15),
+        };
+
     public static TestSuite Faults(int count, int seed) =>
         SelectTests("SynchronousLeaderFaultTests.").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 

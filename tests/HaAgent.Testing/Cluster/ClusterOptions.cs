@@ -7,6 +7,16 @@ namespace HaAgent.Testing.Cluster;
 /// <summary>The options of a <see cref="TestCluster"/>.</summary>
 public sealed record ClusterOptions
 {
+    /// <summary>Selects the fast failover profile in a file that also spells out Patroni's default timing.</summary>
+    public static ClusterOptions FastProfile =>
+        new()
+        {
+            TtlSeconds = 30,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 10,
+            DcsOverrides = new JsonObject { ["haagent"] = new JsonObject { ["failover_profile"] = "fast" } },
+        };
+
     public string Scope { get; init; } = "batman";
     public int Nodes { get; init; } = 3;
 

@@ -337,6 +337,17 @@ public sealed class TestCluster : IAsyncDisposable
         await Etcd.RevokeLeaseAsync(member);
     }
 
+    /// <summary>Waits until every running agent reports that it uses the given <c>ttl</c>.</summary>
+    public async Task WaitForTtlAsync(int seconds, TimeSpan timeout)
+    {
+        foreach (var node in _nodes.Where(n => n.IsRunning))
+        {
+            await Eventually.HoldsAsync($"{node.Name} uses ttl {seconds}", timeout, async () =>
+                (int?)(await node.Rest.GetStatusAsync())?["haagent"]?["timing"]?["ttl"] == seconds
+            );
+        }
+    }
+
     /// <summary>Reads the leader key.</summary>
     /// <exception cref="InvalidOperationException">The key does not exist.</exception>
     public async Task<EtcdTestValue> ReadLeaderKeyAsync() =>

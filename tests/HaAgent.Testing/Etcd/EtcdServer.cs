@@ -150,6 +150,17 @@ public sealed class EtcdServer : IAsyncDisposable
         return await http.GetStringAsync(new Uri(_metricsUrl + "/metrics"));
     }
 
+    /// <summary>Sends SIGTERM and waits until the member has exited. A Raft leader first transfers its leadership.</summary>
+    public async Task StopAsync()
+    {
+        if (_process is { } process && process.Send(Signal.Terminate))
+        {
+            await process.WaitForExitAsync(StartTimeout);
+        }
+
+        await KillAsync();
+    }
+
     /// <summary>Sends SIGKILL and waits until the member has exited.</summary>
     public async Task KillAsync()
     {
