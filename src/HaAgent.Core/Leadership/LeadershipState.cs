@@ -150,9 +150,18 @@ public sealed record LeadershipState
 
             default:
                 // An unknown outcome proves nothing, so the last confirmed lease remains valid.
-                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = true };
+                return withoutRequest with { RenewAt = GetRetryTime(completed), IsRenewalUnconfirmed = true };
         }
     }
+
+    /// <summary>Returns when to repeat a request whose outcome is unknown.</summary>
+    /// <remarks>
+    /// A short lease has no time to spare after a timeout, so its delay counts from when the failed renewal was due.
+    /// </remarks>
+    private Instant GetRetryTime(LeaseRequestCompleted completed) =>
+        Authority is WriteAuthority.Lease && completed.Timing.IsTtlShort
+            ? Instant.Max(completed.At, RenewAt + RetryDelay)
+            : completed.At + RetryDelay;
 
     private LeadershipState WithConfirmedLease(LeaseResult result, Timing timing)
     {

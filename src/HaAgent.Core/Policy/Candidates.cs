@@ -6,7 +6,6 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Policy;
 
@@ -214,8 +213,7 @@ internal static class Candidates
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
     private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
-        view.Settings.Ttl < TimingLimits.PatroniMinimums.Ttl
-        && view.State.Dcs.Loss is { ByExpiry: true, ExpiredEarly: false }
+        view.Settings.Timing.IsTtlShort && view.State.Dcs.Loss is { ByExpiry: true, ExpiredEarly: false }
             ? ExpiredShortLeaseTimeout
             : FormerLeaderTimeout;
 

@@ -132,6 +132,21 @@ public class ShortTimingLoopTests
     }
 
     [Fact]
+    public void KeepsPrimary_WhenTwoRenewalsTimeOut()
+    {
+        using var node = StartWithShortTiming();
+        node.Dcs.NetworkState = NetworkState.ResponsesAreLost;
+        node.Time.RunUntil(
+            () => node.Log.Lines.Any(line => line.Contains("did not confirm", StringComparison.Ordinal)),
+            TimeSpan.FromSeconds(3)
+        );
+        node.Time.Run(TimeSpan.FromSeconds(0.7)); // The second renewal is in flight.
+        node.Dcs.NetworkState = NetworkState.Healthy;
+        node.Time.Run(TimeSpan.FromSeconds(10));
+        Assert.Null(node.Server.StoppedAt);
+    }
+
+    [Fact]
     public void FencesInTime_WhenResponseForFirstShortLeaseIsLost()
     {
         using var node = new VirtualNode("""{"ttl":30}""").StartAsLeader();

@@ -65,7 +65,7 @@ public class TimingMarginMonitorTests
         node.Dcs.NetworkState = NetworkState.Healthy;
         node.Time.Run(TimeSpan.FromSeconds(5));
         var warning = Assert.Single(node.Log.WithEventId(WarningId));
-        Assert.Contains("the DCS took 1.5 s", warning, StringComparison.Ordinal);
+        Assert.Contains("the DCS took 1.0 s", warning, StringComparison.Ordinal);
         Assert.EndsWith("or raise ttl", warning, StringComparison.Ordinal);
     }
 }

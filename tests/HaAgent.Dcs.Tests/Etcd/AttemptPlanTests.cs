@@ -11,6 +11,7 @@ public sealed class AttemptPlanTests
     [InlineData(10, 5, 5, 2)]
     [InlineData(3, 5, 3, 1)]
     [InlineData(2, 1, 2, 1)]
+    [InlineData(1.999, 3, 2, 1)]
     [InlineData(0.5, 3, 1, 0.5)]
     public void DividesTimeoutIntoAttemptsOfAtLeastOneSecond(
         double seconds,

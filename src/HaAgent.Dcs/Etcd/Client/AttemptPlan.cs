@@ -3,16 +3,26 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// <summary>Divides the time budget of an etcd operation into attempts on the available endpoints.</summary>
 /// <remarks>
 /// For example, with a budget of 10 s, a single endpoint gets 3 attempts of 3.33 s. With two endpoints, each gets 2
-/// attempts of 2.5 s. With three endpoints, each gets one attempt of 3.33 s. An attempt is given at least one second,
-/// unless the whole budget is shorter.
+/// attempts of 2.5 s. With three endpoints, each gets one attempt of 3.33 s. An attempt is given about one second or
+/// more, unless the whole budget is shorter.
 /// </remarks>
 internal readonly record struct AttemptPlan(int Attempts, TimeSpan AttemptTimeout)
 {
     private static readonly TimeSpan MinAttemptTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// A budget is slightly below <c>retry_timeout</c> by the time the operation starts. Without this tolerance, a
+    /// <c>retry_timeout</c> of 2 s would be spent on one endpoint.
+    /// </summary>
+    private static readonly TimeSpan BudgetTolerance = TimeSpan.FromMilliseconds(100);
+
     public static AttemptPlan Create(TimeSpan budget, int endpointCount)
     {
-        var usedEndpoints = Math.Clamp((int)(budget / MinAttemptTimeout), 1, Math.Max(1, endpointCount));
+        var usedEndpoints = Math.Clamp(
+            (int)((budget + BudgetTolerance) / MinAttemptTimeout),
+            1,
+            Math.Max(1, endpointCount)
+        );
         var timePerEndpoint = budget / usedEndpoints;
         var maxAttemptsPerEndpoint = usedEndpoints switch
         {

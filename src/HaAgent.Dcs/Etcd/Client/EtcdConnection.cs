@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
@@ -19,6 +20,12 @@ internal sealed class EtcdConnection : IDisposable
     /// A timeout counts as a failure of the endpoint only if the call was given at least this much time.
     /// </summary>
     private static readonly TimeSpan MinConclusiveTimeout = TimeSpan.FromSeconds(0.9);
+
+    /// <summary>
+    /// Replaces <see cref="MinConclusiveTimeout"/> with a short lease, which has no time to try an unreachable endpoint
+    /// twice. On a busy host, the first attempt ends late and leaves the second one less than a full second.
+    /// </summary>
+    private static readonly TimeSpan MinConclusiveTimeoutOfShortLease = TimeSpan.FromSeconds(0.5);
 
     private static readonly GrpcStatus NotSentStatus = GrpcStatus.TimedOut(
         "the deadline passed before a request could be sent"
@@ -322,6 +329,7 @@ internal sealed class EtcdConnection : IDisposable
     /// <summary>
     /// Records the failure, discards the auth token, and switches to the next endpoint if the failed one is still
     /// current. Does nothing if the call timed out because the endpoint was given too little time to respond.
+    /// Keeps an endpoint that reported the end of an election while the call was in progress.
     /// </summary>
     public void ReportEndpointFailure(EtcdEndpoint endpoint, GrpcStatus status, TimeSpan allowedTime)
     {
@@ -331,11 +339,19 @@ internal sealed class EtcdConnection : IDisposable
         }
 
         RecordOutageEvidence(endpoint, status);
+        endpoint.RecordFailure(Now, EtcdErrors.IsLeaderChange(status));
+
+        // A member that has just learned of a new Raft leader works again, and the call failed only because it waited
+        // for the old leader. The next endpoint might be that old leader, for which a short lease has no time.
+        if (endpoint.HasReportedLeaderChangeSince(Now - allowedTime))
+        {
+            return;
+        }
 
         // Discard the auth token, because it may be the cause of the failure. A token contains a Raft index, and a
         // restored etcd blocks any request with that token until its Raft log reaches that index.
         Login.ForgetToken();
-        if (Endpoints.TrySwitchFrom(endpoint))
+        if (Endpoints.TrySwitchFrom(endpoint, avoidFailedSince: Now - _timing.RetryTimeout))
         {
             MembersMayHaveChanged = true;
             DcsLog.EndpointSwitched(_log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());
@@ -350,8 +366,12 @@ internal sealed class EtcdConnection : IDisposable
 
     public void Dispose() => Endpoints.Dispose();
 
-    private static bool IsEndpointFault(GrpcStatus status, TimeSpan allowedTime) =>
-        status.Origin != GrpcOrigin.Deadline || allowedTime >= MinConclusiveTimeout;
+    private bool IsEndpointFault(GrpcStatus status, TimeSpan allowedTime)
+    {
+        var isLeaseShort = _timing.Ttl < TimingLimits.PatroniMinimums.Ttl;
+        return status.Origin != GrpcOrigin.Deadline
+            || allowedTime >= (isLeaseShort ? MinConclusiveTimeoutOfShortLease : MinConclusiveTimeout);
+    }
 
     private static GrpcStatus CreateRemovedStatus(EtcdEndpoint endpoint) =>
         GrpcStatus.TransportError("the endpoint is no longer in use").WithEndpoint(endpoint) with

@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd.Endpoints;
@@ -21,8 +22,37 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
     private readonly Lock _lock = new();
     private readonly IGrpcChannel?[] _channels = new IGrpcChannel?[2];
     private bool _disposed;
+    private Instant? _failedAt;
+    private Instant? _leaderChangedAt;
 
     public Uri Address { get; } = address;
+
+    /// <summary>Records a failed call.</summary>
+    /// <param name="isLeaderChange">Whether the server aborted the call because it has a new Raft leader.</param>
+    public void RecordFailure(Instant at, bool isLeaderChange)
+    {
+        lock (_lock)
+        {
+            _failedAt = at;
+            _leaderChangedAt = isLeaderChange ? at : _leaderChangedAt;
+        }
+    }
+
+    public bool HasFailedSince(Instant since)
+    {
+        lock (_lock)
+        {
+            return _failedAt >= since;
+        }
+    }
+
+    public bool HasReportedLeaderChangeSince(Instant since)
+    {
+        lock (_lock)
+        {
+            return _leaderChangedAt >= since;
+        }
+    }
 
     /// <summary>Returns the channel of the given kind, or null if this endpoint has been disposed.</summary>
     public IGrpcChannel? GetChannel(EtcdChannelKind kind)

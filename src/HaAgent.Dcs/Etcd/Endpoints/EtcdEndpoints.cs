@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Model;
 using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd.Endpoints;
@@ -83,8 +84,9 @@ internal sealed class EtcdEndpoints : IDisposable
     /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one and another
     /// endpoint is known.
     /// </summary>
+    /// <param name="avoidFailedSince">Endpoints that have failed since then are skipped, unless all have.</param>
     /// <returns>Whether this call switched the endpoint.</returns>
-    public bool TrySwitchFrom(EtcdEndpoint endpoint)
+    public bool TrySwitchFrom(EtcdEndpoint endpoint, Instant avoidFailedSince)
     {
         CancellationTokenSource switchSource;
         lock (_lock)
@@ -94,7 +96,9 @@ internal sealed class EtcdEndpoints : IDisposable
                 return false;
             }
 
-            _current = GetOrAddEndpoint(_addresses[(_addresses.IndexOf(endpoint.Address) + 1) % _addresses.Length]);
+            var index = _addresses.IndexOf(endpoint.Address);
+            var others = _addresses.Skip(index + 1).Concat(_addresses.Take(index)).Select(GetOrAddEndpoint);
+            _current = others.FirstOrDefault(other => !other.HasFailedSince(avoidFailedSince)) ?? others.First();
             switchSource = _switchSource;
             _switchSource = new CancellationTokenSource();
         }

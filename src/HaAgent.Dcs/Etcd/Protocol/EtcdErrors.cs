@@ -33,8 +33,8 @@ internal enum EtcdStatusKind
 }
 
 /// <summary>
-/// Classifies the status of etcd calls. Message texts are never used, because they differ between versions of etcd and
-/// between proxies.
+/// Classifies the status of etcd calls. The outcome of a call never depends on message texts, because they differ
+/// between versions of etcd and between proxies.
 /// </summary>
 internal static class EtcdErrors
 {
@@ -66,6 +66,14 @@ internal static class EtcdErrors
             // leader) and Unknown ("not a primary lessor").
             _ => EtcdStatusKind.RetryOtherEndpoint,
         };
+
+    /// <summary>
+    /// Returns whether a member has aborted a read because it has learned of a new Raft leader. This is only a hint for
+    /// the choice of an endpoint.
+    /// </summary>
+    public static bool IsLeaderChange(GrpcStatus status) =>
+        status is { Origin: GrpcOrigin.Server, Code: StatusCode.Unavailable }
+        && status.Message.Contains("etcdserver: leader changed", StringComparison.Ordinal);
 
     public static DcsFailure ToDcsFailure(GrpcStatus status) =>
         status.Origin switch
