@@ -150,7 +150,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             if (attempt == MaxSetSyncStandbyNamesAttempts || Now >= promote.Deadline)
             {
                 // Without the setting, the new primary could acknowledge commits that no standby has.
-                return new JobResult.Failed(failure.Detail);
+                return new JobResult.Failed(failure.Detail) { IsReloadOverdue = failure.Duration >= ProbeTimeout };
             }
         }
 
@@ -161,7 +161,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         }
 
         // A promotion cannot be undone. From here on, the job ends only when recovery ends or the server exits.
-        setPhase("promotion issued");
+        setPhase(JobSpec.Promote.IssuedPhase);
         var (isReplayStuck, previousLsn) = (false, Lsn.Unknown);
         while (
             !await postgres.WaitForControlStateAsync(

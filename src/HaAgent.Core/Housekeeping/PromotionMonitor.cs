@@ -27,18 +27,21 @@ internal sealed partial class PromotionMonitor(IPostgresServer postgres, LoopSer
         if (view.State.PromotionProgress.PendingSince is not null && !_isSampling)
         {
             _isSampling = true;
-            loop.Background.RunWithFaultBarrier("the check of the promotion", SampleAsync);
+
+            // At other times, the startup process only polls for WAL, which is activity but no progress.
+            var isRecovering = view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobSpec.Promote.IssuedPhase };
+            loop.Background.RunWithFaultBarrier("the check of the promotion", () => SampleAsync(isRecovering));
         }
     }
 
-    private async Task SampleAsync()
+    private async Task SampleAsync(bool isRecovering)
     {
         try
         {
             await Task.Delay(SampleInterval, loop.Clock);
             if (loop.Node.State.PromotionProgress.PendingSince is not null)
             {
-                var activity = await postgres.SampleRecoveryActivityAsync();
+                var activity = isRecovering ? await postgres.SampleRecoveryActivityAsync() : 0;
                 loop.Node.ApplyAndWake(new RecoveryActivitySampled(activity, Instant.Now(loop.Clock)));
             }
         }

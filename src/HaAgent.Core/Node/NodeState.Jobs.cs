@@ -106,6 +106,13 @@ public sealed partial record NodeState
             (JobSpec.CheckPromotion, _) => this with { Server = Server.WithConfigurationPossiblyStale() },
 
             (JobSpec.Promote, JobResult.Done) => this with { Server = Server.WithPromotionCompleted(ended.At) },
+
+            // Try again under the same lease. If the postmaster hangs, only the restart by rule F90 helps.
+            (JobSpec.Promote, JobResult.Failed { IsReloadOverdue: true }) when !ended.Settings.Pause => this with
+            {
+                Server = Server.WithPromotionFailed(),
+                Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
+            },
             (JobSpec.Promote, _) => RecordPromotionFailure(PromotionStep.Failed, hasTimedOut: false) with
             {
                 Server = Server.WithPromotionFailed(),

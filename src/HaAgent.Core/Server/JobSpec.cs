@@ -157,6 +157,9 @@ public abstract record JobSpec
     /// </param>
     public sealed record Promote(Timeline NextTimeline, Instant Deadline, string? SyncStandbyNames = null) : JobSpec
     {
+        /// <summary>The phase of the job after PostgreSQL has been signaled.</summary>
+        public const string IssuedPhase = "promotion issued";
+
         public override string Label => "promote";
     }
 
@@ -294,7 +297,11 @@ public abstract record JobResult
 
     public sealed record Done : JobResult;
 
-    public sealed record Failed(string Detail) : JobResult;
+    public sealed record Failed(string Detail) : JobResult
+    {
+        /// <summary>Whether a promotion was not issued because the running server did not reload in time.</summary>
+        public bool IsReloadOverdue { get; init; }
+    }
 
     public sealed record Canceled : JobResult;
 

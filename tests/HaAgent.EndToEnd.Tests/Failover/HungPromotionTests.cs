@@ -45,6 +45,21 @@ public class HungPromotionTests : ClusterTestBase
         await AssertStallIsResolvedAsync(standby, writer);
     }
 
+    [Fact]
+    public async Task PromotesAfterRestart_WhenPostmasterIsStopped()
+    {
+        var oldLeader = await StartAsync(CreateOptions([]));
+        var standby = (await WaitForSyncStandbysAsync(1))[0];
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        await standby.Rest.GetStatusAsync(); // The agent opens the connection that the election uses.
+
+        LinuxProcesses.Send(standby.FindPostmasterPid()!.Value, Signal.Stop);
+        await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
+
+        await AssertStallIsResolvedAsync(standby, writer);
+    }
+
     private static ClusterOptions CreateOptions(JsonObject recoveryConf) =>
         new()
         {
