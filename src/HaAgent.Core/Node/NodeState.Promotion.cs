@@ -42,9 +42,8 @@ public sealed partial record NodeState
             return false;
         }
 
-        return Server.IsPromotionIssued
-            || Server.Role == LocalRole.Replica
-            || (Server.Role == LocalRole.Unknown && view.Directory() is { State: ControlState.InArchiveRecovery });
+        return Server is { IsPromotionIssued: true } or { Role: LocalRole.Replica }
+            || view.Directory() is { State: ControlState.InArchiveRecovery };
     }
 
     /// <summary>After the first stall, the node keeps the lock and restarts its server. Later stalls are failures.</summary>

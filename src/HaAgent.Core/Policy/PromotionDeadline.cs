@@ -18,9 +18,10 @@ internal static class PromotionDeadline
     public static TimeSpan? GetExcessiveStall(NodeView view)
     {
         var progress = view.State.PromotionProgress;
-        var timeout = view.Settings.Ttl > MinTimeout ? view.Settings.Ttl : MinTimeout;
+        var configured = view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
+        var timeout = configured > MinTimeout ? configured : MinTimeout;
         var stall = view.At - progress.ProgressAt;
-        return stall >= timeout * Math.Max(1, progress.FailureCount) ? stall : null;
+        return view.Settings.StepDown.IsEnabled && stall >= timeout * Math.Max(1, progress.FailureCount) ? stall : null;
     }
 
     /// <summary>Returns whether the standby must run without <c>restore_command</c> and <c>recovery_end_command</c>.</summary>

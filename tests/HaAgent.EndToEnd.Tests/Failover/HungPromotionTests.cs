@@ -48,13 +48,16 @@ public class HungPromotionTests : ClusterTestBase
     [Fact]
     public async Task PromotesAfterRestart_WhenPostmasterIsStopped()
     {
-        var oldLeader = await StartAsync(CreateOptions([]));
+        // A standby whose postmaster is already stopped may not win the lock, so pre_promote sends the signal.
+        using var directory = TempDirectory.Create("h");
+        var script = directory.GetFilePath("stop.sh");
+        var hook = new JsonObject { ["pre_promote"] = $"/bin/sh {ShellText.Quote(script)}" };
+        var oldLeader = await StartAsync(CreateOptions([]) with { LocalOverrides = new() { ["postgresql"] = hook } });
         var standby = (await WaitForSyncStandbysAsync(1))[0];
+        await File.WriteAllTextAsync(script, $"kill -STOP {standby.FindPostmasterPid()}");
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        await standby.Rest.GetStatusAsync(); // The agent opens the connection that the election uses.
 
-        LinuxProcesses.Send(standby.FindPostmasterPid()!.Value, Signal.Stop);
         await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
 
         await AssertStallIsResolvedAsync(standby, writer);
@@ -69,6 +72,7 @@ public class HungPromotionTests : ClusterTestBase
             DcsOverrides = new()
             {
                 ["synchronous_mode"] = true,
+                ["haagent"] = new JsonObject { ["unwritable_timeout"] = 12 },
                 ["postgresql"] = new JsonObject { ["recovery_conf"] = recoveryConf },
             },
         };
