@@ -146,11 +146,7 @@ internal sealed class JobRunner(
                     ? await _steps.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
                     : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
             case JobSpec.StartReplica start:
-                var replica = new StartPlan(AsPrimary: false, start.Follow, start.Directory)
-                {
-                    SkipsRecoveryCommands = start.SkipsRecoveryCommands,
-                };
-                return await _steps.StartAsync(replica, Instant.Never, start.Timeout, cancellationToken);
+                return await _steps.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
             case JobSpec.PrePromote script:
                 SetPhase("pre_promote");
                 return JobSteps.ToJobResult(

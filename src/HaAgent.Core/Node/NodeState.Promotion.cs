@@ -46,7 +46,7 @@ public sealed partial record NodeState
             || view.Directory() is { State: ControlState.InArchiveRecovery };
     }
 
-    /// <summary>After the first stall, the node keeps the lock and restarts its server. Later stalls are failures.</summary>
+    /// <summary>After the first stall, the node keeps the lock. Each later stall counts as a failure.</summary>
     private NodeState ApplyPromotionStall() =>
         this with
         {

@@ -218,8 +218,8 @@ internal static class Candidates
             : FormerLeaderTimeout;
 
     /// <summary>
-    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The lag is always
-    /// limited while the local primary responds, because a switchover would have to wait for the candidate to catch up.
+    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The limit always
+    /// applies while the local primary responds, because a switchover would wait for the candidate to catch up.
     /// </summary>
     private static Lsn GetLagReference(NodeView view, NodeName candidate)
     {

@@ -24,7 +24,7 @@ internal static class PromotionDeadline
         return view.Settings.StepDown.IsEnabled && stall >= timeout * Math.Max(1, progress.FailureCount) ? stall : null;
     }
 
-    /// <summary>Returns whether the standby must run without <c>restore_command</c> and <c>recovery_end_command</c>.</summary>
+    /// <summary>Returns whether <c>restore_command</c> and <c>recovery_end_command</c> must be empty.</summary>
     public static bool SkipsRecoveryCommands(NodeView view) =>
         view.State.PromotionProgress.HasStalled && !view.HasOtherLeader();
 
@@ -34,7 +34,7 @@ internal static class PromotionDeadline
         var progress = view.State.PromotionProgress;
         if (progress.IsYielding)
         {
-            return "the promotion has failed repeatedly or timed out, so another member may take over; see the member's log";
+            return "the promotion keeps failing or has timed out, so another member may lead; see the member's log";
         }
 
         if (progress.PendingSince is not { } since || view.At < since + ReportDelay)

@@ -12,7 +12,7 @@ public sealed record WalSenderProgress
 {
     public static WalSenderProgress None { get; } = new();
 
-    /// <summary>The written LSN by PID, and since when that LSN has been behind the primary without advancing.</summary>
+    /// <summary>The written LSN by PID, and since when it has been behind the primary without advancing.</summary>
     private ImmutableDictionary<int, (Lsn Written, Instant Since)> Positions { get; init; } =
         ImmutableDictionary<int, (Lsn Written, Instant Since)>.Empty;
 

@@ -118,6 +118,9 @@ public abstract record JobSpec
         /// <inheritdoc cref="StartPlan.SkipsRecoveryCommands"/>
         public bool SkipsRecoveryCommands { get; init; }
 
+        public StartPlan ToPlan() =>
+            new(AsPrimary: false, Follow, Directory) { SkipsRecoveryCommands = SkipsRecoveryCommands };
+
         public override string Label => Description;
     }
 

@@ -3,7 +3,7 @@ using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Observes and resumes single processes of a server through <c>/proc</c>, without SQL or disk access.</summary>
+/// <summary>Observes and resumes single server processes through <c>/proc</c>, without SQL or disk access.</summary>
 internal static class ServerActivity
 {
     /// <summary>Returns a hash of the counters of the startup process; 0 if there is no such process.</summary>

@@ -60,7 +60,7 @@ public class HungPromotionTests : ClusterTestBase
 
         await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
 
-        await AssertStallIsResolvedAsync(standby, writer);
+        await AssertStallIsResolvedAsync(standby, writer, "PostgreSQL does not respond to new connections");
     }
 
     private static ClusterOptions CreateOptions(JsonObject recoveryConf) =>
@@ -77,9 +77,13 @@ public class HungPromotionTests : ClusterTestBase
             },
         };
 
-    private async Task AssertStallIsResolvedAsync(TestNode standby, WriterClient writer)
+    private async Task AssertStallIsResolvedAsync(
+        TestNode standby,
+        WriterClient writer,
+        string problem = "the promotion is making no progress"
+    )
     {
-        await WaitForListedProblemAsync(standby, "the promotion is making no progress");
+        await WaitForListedProblemAsync(standby, problem);
         Assert.Equal("1", await GetMetricAsync(standby, "haagent_has_problem"));
         Assert.Equal(503, await standby.Rest.CheckHealthAsync("/primary"));
         var leaderKey = await Cluster.ReadLeaderKeyAsync();

@@ -5,7 +5,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Replication;
 
-/// <summary>Tests that commits resume without a restart when the WAL sender for the synchronous standby hangs.</summary>
+/// <summary>Tests that commits resume without a restart when a synchronous standby's WAL sender hangs.</summary>
 public class FrozenWalSenderTests : ClusterTestBase
 {
     private static readonly ClusterOptions Options = new()

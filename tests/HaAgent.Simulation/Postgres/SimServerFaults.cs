@@ -24,7 +24,7 @@ internal sealed class SimServerFaults(SimRandom random)
     /// <summary>While true, every process that uses the disk blocks and cannot even be killed.</summary>
     public bool IsDiskHung { get; set; }
 
-    /// <summary>While true, <c>restore_command</c> never returns, which blocks a standby's start and promotion.</summary>
+    /// <summary>While true, <c>restore_command</c> hangs, which blocks a standby's start and promotion.</summary>
     public bool IsRestoreCommandHung { get; set; }
 
     /// <summary>While true, every promotion hangs, even without recovery commands.</summary>
