@@ -190,7 +190,7 @@ public sealed partial record NodeState
         if (view.Sql() is { } sql)
         {
             var durable = sql.InRecovery ? sql.Replayed : sql.Flushed;
-            return data.WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable);
+            return data.WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable, view.At);
         }
 
         if (view.IsRunning() || view.Job is not null || directory.WalEnd is not { } end)
@@ -199,7 +199,7 @@ public sealed partial record NodeState
         }
 
         var isFlushed = directory.State is ControlState.ShutDown or ControlState.ShutDownInRecovery;
-        return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown);
+        return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown, view.At);
     }
 
     private DataEvidence ApplyClusterState(DataEvidence data, NodeView view, ClusterState cluster)

@@ -21,8 +21,8 @@ public sealed record DataEvidence
     public WalPosition? WalEndIfBehind { get; private init; }
 
     /// <summary>
-    /// When a position from the DCS last advanced <see cref="NodeRecord.HighestPosition"/>. A probe from before that
-    /// time cannot prove that WAL is missing.
+    /// When <see cref="NodeRecord.HighestPosition"/> last advanced. A probe that began before that time cannot prove
+    /// that WAL is missing: of two concurrent probes, the one that began later may have run first.
     /// </summary>
     private Instant ReachedAdvancedAt { get; init; }
 
@@ -49,7 +49,7 @@ public sealed record DataEvidence
         return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
 
-    /// <summary>Records a position up to which, according to the leader, this node has flushed WAL.</summary>
+    /// <summary>Records a position up to which the leader or the local server reports flushed WAL.</summary>
     internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
     {
         var reached = WalPosition.Max(Record.HighestPosition, flushed);
@@ -71,7 +71,8 @@ public sealed record DataEvidence
     /// <param name="durable">
     /// The LSN up to which the local WAL is certain to survive a power loss; can be unknown.
     /// </param>
-    internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable)
+    /// <param name="now">The current time.</param>
+    internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable, Instant now)
     {
         if (!end.Lsn.IsKnown || !end.Timeline.IsKnown)
         {
@@ -82,10 +83,8 @@ public sealed record DataEvidence
         // that timeline, which supersedes any WAL that is missing from the old one.
         if (end.Timeline > Record.HighestPosition.Timeline || end.Lsn >= Record.HighestPosition.Lsn)
         {
-            var reached = durable.IsKnownRecordEnd
-                ? WalPosition.Max(Record.HighestPosition, end with { Lsn = durable })
-                : Record.HighestPosition;
-            return WithRecord(Record with { HighestPosition = reached }) with { WalEndIfBehind = null };
+            var advanced = durable.IsKnownRecordEnd ? WithReportedPosition(end with { Lsn = durable }, now) : this;
+            return advanced with { WalEndIfBehind = null };
         }
 
         var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;

@@ -39,6 +39,16 @@ public class DataEvidenceTests
     }
 
     [Fact]
+    public void IsNotBehind_WhenAConcurrentProbeReturnsAnEarlierPosition()
+    {
+        var node = new ObservedNode(Given.Primary()).FlushTo(StartLsn + 80);
+        var whileFirstProbeRan = node.View.At - TimeSpan.FromMilliseconds(1);
+        node.Probe(sql => sql with { Flushed = new(StartLsn), QueriedAt = whileFirstProbeRan });
+        Assert.Null(GetIneligibility(node));
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node.FlushTo(StartLsn)));
+    }
+
+    [Fact]
     public void IsNotBehind_WhileARestartedReplicaReplaysItsOwnWal()
     {
         var node = new ObservedNode(Given.Replica()).ReplayTo(StartLsn + 80);
