@@ -52,7 +52,7 @@ internal static class CrashHandoverRules
             return null;
         }
 
-        return PollOnce(view, wal, MissingWal.GetStopTime(view));
+        return PollCandidates(view, wal, MissingWal.GetStopTime(view));
     }
 
     private static Decision? SendMissingWal(NodeView view)
@@ -133,7 +133,7 @@ internal static class CrashHandoverRules
             return null;
         }
 
-        if (PollOnce(view, wal, crashedAt) is { } poll)
+        if (PollCandidates(view, wal, crashedAt) is { } poll)
         {
             return poll;
         }
@@ -228,19 +228,33 @@ internal static class CrashHandoverRules
         );
 
     /// <summary>Polls the candidates unless each has been polled at or after <paramref name="since"/>.</summary>
-    private static Decision? PollOnce(NodeView view, CrashedWal wal, Instant since)
+    private static Decision? PollCandidates(NodeView view, CrashedWal wal, Instant since)
     {
         var candidates = Candidates.GetSwitchoverTargets(view);
+        var timeout = PollTimeout;
         if (Candidates.AreFresh(view, candidates, since))
         {
-            return null;
+            // The first poll is short, so that a member that is down causes little delay. If no successor has
+            // responded, give a busy member more time, because the alternative is a slow recovery.
+            timeout = since + (GetTimeLimit(wal) / 2) - view.At;
+            var successor = FindSuccessor(view, wal, MissingWal.GetStandbys(view, wal, since), mayLackWal: true);
+            if (timeout < PollInterval || successor is not null || !candidates.Any(peer => IsSlow(view, peer.Name)))
+            {
+                return null;
+            }
         }
 
         var reason = CreateReason(ReasonId.CrashHandoverPolling, wal);
         return view.State.Peers.PollingSince is null
-            ? new PollPeers(candidates, PollTimeout, reason)
+            ? new PollPeers(candidates, timeout, reason)
             : new Wait(reason, view.At + PollTimeout);
     }
+
+    /// <summary>Returns whether the last poll of a member has used up its time, rather than failed at once.</summary>
+    private static bool IsSlow(NodeView view, NodeName member) =>
+        Candidates.GetReading(view, member)
+            is { Response: PeerResponse.Unreachable { Failure: PeerFailure.TimedOut } } reading
+        && view.At >= reading.PolledAt + (PollTimeout / 2);
 
     private static TimeSpan GetTimeLimit(CrashedWal wal) =>
         wal.EstimatedRecoveryTime < MaxHandoverTime ? wal.EstimatedRecoveryTime : MaxHandoverTime;

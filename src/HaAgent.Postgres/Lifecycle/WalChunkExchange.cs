@@ -13,7 +13,7 @@ namespace HaAgent.Postgres.Lifecycle;
 /// </remarks>
 internal sealed class WalChunkExchange(ServerContext context, ServerMonitor monitor, ServerWaiter waiter)
 {
-    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>A standby that needs longer than this is still replaying earlier WAL, and needs no wake-up.</summary>
     private static readonly TimeSpan ReplayTimeout = TimeSpan.FromMilliseconds(200);

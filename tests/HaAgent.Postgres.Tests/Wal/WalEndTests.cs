@@ -9,7 +9,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Wal;
 
-/// <summary>Compares <see cref="DataDirectory.Initialized.WalEnd"/> with what PostgreSQL reports.</summary>
+/// <summary>
+/// Compares <see cref="DataDirectory.Initialized.WalEnd"/> and <see cref="DataDirectory.Initialized.CrashedWal"/> with
+/// what PostgreSQL reports.
+/// </summary>
 public sealed class WalEndTests
 {
     private const ulong SegmentSize = 16 << 20;
@@ -26,6 +29,7 @@ public sealed class WalEndTests
         Assert.Null(GetDirectoryReading(a).WalEnd);
         await a.StopAsync();
         var end = await WaitForWalEndAsync(a);
+        Assert.Null(GetDirectoryReading(a).CrashedWal);
 
         // A standby without an upstream replays exactly the local WAL.
         await a.StartAsync(asPrimary: false);
@@ -81,6 +85,48 @@ public sealed class WalEndTests
         }
 
         Assert.Equal(new(lostPage), ReadWalEnd(a).Lsn);
+    }
+
+    /// <summary>The message spans several pages, and is followed by its commit record.</summary>
+    [Theory]
+    [InlineData(4, 4)]
+    [InlineData(200, 200)]
+    [InlineData(20_000, 20_000)]
+    public async Task FinalLsnIsWhereRecoveryEnds_WhenLastRecordsAreTorn(int bytesBeforeEnd, int damagedBytes)
+    {
+        await using var a = await StartIdlePrimaryAsync();
+        await a.QueryAsync("SELECT pg_switch_wal()");
+        await CommitAsync(a, 10);
+        await CommitAsync(a, 50_000);
+        var flushed = await KillAsync(a);
+        using (var segment = File.OpenHandle(GetSegmentPath(a, flushed), access: FileAccess.Write))
+        {
+            var garbage = Enumerable.Repeat((byte)0x55, damagedBytes + 40).ToArray();
+            var offset = (long)(flushed.Value % SegmentSize) - bytesBeforeEnd - 8;
+            await RandomAccess.WriteAsync(segment, garbage, offset, TestServer.Cancellation);
+        }
+
+        var directory = GetDirectoryReading(a);
+        var wal = CrashedWalReader.Read(a.Options.DataDirectory, directory.SystemIdentifier, directory.Checkpoint.Lsn);
+
+        await a.StartAsync(asPrimary: false);
+        Assert.Equal(await QueryLsnAsync(a, "pg_last_wal_replay_lsn()"), wal?.Final.Lsn);
+        Assert.True(wal?.Final.Lsn < flushed);
+    }
+
+    [Fact]
+    public async Task RedoSizeOmitsUnusedEndsOfSegments()
+    {
+        await using var a = await StartIdlePrimaryAsync();
+        await a.QueryAsync("CHECKPOINT");
+        for (var i = 0; i < 3; i++)
+        {
+            await CommitAsync(a, 1_000_000);
+            await a.QueryAsync("SELECT pg_switch_wal()");
+        }
+
+        await KillAsync(a);
+        Assert.InRange(GetDirectoryReading(a).CrashedWal!.RedoSize.Value, 3_000_000, 3_100_000);
     }
 
     [Fact]
@@ -253,6 +299,7 @@ public sealed class WalEndTests
     {
         var flushed = await KillAsync(server);
         Assert.Equal(new WalPosition(new(timeline), flushed), GetDirectoryReading(server).WalEnd);
+        Assert.Equal(new WalPosition(new(timeline), flushed), GetDirectoryReading(server).CrashedWal?.Final);
     }
 
     /// <summary>

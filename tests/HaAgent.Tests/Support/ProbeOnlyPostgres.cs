@@ -161,7 +161,14 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
     public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
         throw Unexpected();
 
-    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) => throw Unexpected();
+    /// <summary>The last chunk that was passed to <see cref="AppendWalAsync"/>.</summary>
+    public WalChunk? AppendedChunk { get; private set; }
+
+    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken)
+    {
+        AppendedChunk = chunk;
+        return Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+    }
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();

@@ -24,6 +24,15 @@ internal static class CrashHandoverExamples
             "One candidate has all WAL, and the other has not responded yet",
             Crashed().WithStandby("b", Final).WithState(s => s.With(new() { PollingSince = Given.Now }))
         ),
+        Expect<Decision.PollPeers>(
+            ReasonId.CrashHandoverPolling,
+            "No candidate has responded to the first poll in time",
+            BothTimedOut(sincePoll: TimeSpan.FromSeconds(0.5))
+        ),
+        InPlace(
+            "No candidate has responded to the second poll either",
+            BothTimedOut(sincePoll: TimeSpan.FromSeconds(2.5))
+        ),
         Expect<Decision.ReleaseLock>(ReasonId.CrashHandoverConfirmed, "Both candidates have all WAL", Covered()),
         Expect<Decision.ReleaseLock>(
             ReasonId.CrashHandoverConfirmed,
@@ -188,6 +197,12 @@ internal static class CrashHandoverExamples
         ulong position,
         Func<PeerResponse.Answered, PeerResponse.Answered>? change = null
     ) => Crashed().WithStandby("b", position, change).WithUnreachablePeer("c");
+
+    private static Given BothTimedOut(TimeSpan sincePoll) =>
+        Crashed()
+            .WithUnreachablePeer("b")
+            .WithUnreachablePeer("c")
+            .With(view => view with { At = view.At + sincePoll });
 
     private static Given Recovering() =>
         Given

@@ -1,0 +1,72 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+
+namespace HaAgent.Postgres.Tests.Wal;
+
+/// <summary>Copies the last WAL of a crashed primary to a running standby.</summary>
+public sealed class WalChunkTests
+{
+    [Fact]
+    public async Task StandbyReplaysChunks_ButRejectsThoseThatDoNotContinueItsWal()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await b.StopAsync();
+        await b.StartAsync(asPrimary: false);
+        await a.QueryAsync("SELECT pg_logical_emit_message(false, 'p', repeat('x', 20000000))::text");
+        await a.QueryAsync("CREATE TABLE last_commit AS SELECT 42 AS answer");
+        a.Server.Kill();
+        var final = (await WaitForCrashedWalAsync(a)).Final;
+        var start = await Eventually.FindAsync(
+            "the standby has replayed its local WAL",
+            TestServer.WaitTimeout,
+            async () => await b.ProbeAsync() is { IsReplayingLocalWal: false } sql ? sql : null,
+            TestServer.Cancellation
+        );
+
+        var first = await ReadAsync(a, start.Position, final);
+        byte[] foreign = [(byte)~first.Content.Span[0], .. first.Content.Span[1..]];
+        await AssertRejectedAsync(b, first with { Content = foreign });
+        await AssertRejectedAsync(b, first with { Start = new(new(2), first.Start.Lsn) });
+        await AssertRejectedAsync(b, await ReadAsync(a, first.End, final));
+        await AssertRejectedAsync(a, first);
+
+        for (var position = start.Position; position < final.Lsn; )
+        {
+            var chunk = await ReadAsync(a, position, final);
+            TestServer.AssertSucceeded(await b.Server.AppendWalAsync(chunk, TestServer.Cancellation));
+            position = chunk.End;
+        }
+
+        await Eventually.HoldsAsync(
+            "the standby has replayed the chunks",
+            TestServer.WaitTimeout,
+            async () => (await b.ProbeAsync()).Position == final.Lsn,
+            TestServer.Cancellation
+        );
+        Assert.Equal("42", await b.QueryAsync("SELECT answer FROM last_commit"));
+    }
+
+    private static Task<CrashedWal> WaitForCrashedWalAsync(TestServer server) =>
+        Eventually.FindAsync(
+            "the WAL of the crashed primary has been read",
+            TestServer.WaitTimeout,
+            () =>
+                Task.FromResult(
+                    server.Server.Latest.Directory is DataDirectory.Initialized { WalEnd: not null } stopped
+                        ? stopped.CrashedWal
+                        : null
+                ),
+            TestServer.Cancellation
+        );
+
+    private static async Task<WalChunk> ReadAsync(TestServer server, Lsn start, WalPosition final) =>
+        Assert.IsType<WalChunk>(
+            await server.Server.ReadWalAsync(new(final.Timeline, start), final.Lsn, TestServer.Cancellation)
+        );
+
+    private static async Task AssertRejectedAsync(TestServer server, WalChunk chunk) =>
+        Assert.False((await server.Server.AppendWalAsync(chunk, TestServer.Cancellation)).Succeeded);
+}
