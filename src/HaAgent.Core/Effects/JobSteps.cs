@@ -366,6 +366,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             await postgres.TerminateHungWalSendersAsync(keepLast: false, cancellationToken);
         }
 
+        // The recovery may have ended since the probe on which the decision was based.
+        if (
+            stop.InterruptsCrashRecovery
+            && (await postgres.ProbeAsync(Now + ProbeTimeout, cancellationToken)).Sql is SqlReading.Answered
+        )
+        {
+            return new JobResult.Canceled();
+        }
+
         if (stop.IsCheckpointComplete)
         {
             return await WaitWhileProgressingAsync(cancellationToken)

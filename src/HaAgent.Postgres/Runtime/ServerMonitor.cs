@@ -18,8 +18,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan OnDemandProbeTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ChildCrashPollInterval = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan ChildCrashPollTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ChildCrashPollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan StartupSampleDelay = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _context;
@@ -188,21 +188,41 @@ internal sealed class ServerMonitor : IAsyncDisposable
     }
 
     /// <summary>
-    /// Polls until the server rejects connections. The first probe after a crash finds only a broken connection.
+    /// Polls until the server has recovered from the crash of a child process. The replicas reconnect only when the
+    /// agent reports that the server is running again.
     /// </summary>
     private async Task PollAfterChildCrashAsync()
     {
-        var deadline = _context.Now + ChildCrashPollTimeout;
-        while (!_disposed && _context.Now < deadline && _childCrashes.HasCrashed(_context.Postmaster.Process))
+        while (!_disposed && _childCrashes.HasCrashed(_context.Postmaster.Process))
         {
             await PollAsync();
-            if (_context.Readings.Latest.Sql is SqlReading.Rejecting)
+            if (
+                _context.Readings.Latest
+                is not { Directory: DataDirectory.Initialized { IsCrashedPrimary: true } } reading
+            )
             {
-                return;
+                return; // The checkpointer has exited because of a clean shutdown.
             }
 
-            await Task.Delay(ChildCrashPollInterval, _context.Clock);
+            await Task.Delay(
+                reading.Sql is SqlReading.Rejecting ? RecoveryPollInterval : ChildCrashPollInterval,
+                _context.Clock
+            );
         }
+    }
+
+    /// <summary>Probes the server, and repeats the probe if it may have used a connection that a crash broke.</summary>
+    private async Task<(SqlReading Reading, int Version)> QueryAsync(
+        PostgresProbe probe,
+        ServerProcess.Running server,
+        TimeSpan timeout
+    )
+    {
+        var deadline = _context.Now + timeout;
+        var result = await probe.ProbeAsync(_pidFile, server, deadline);
+        return result.Reading is SqlReading.Unknown && _childCrashes.HasCrashed(server)
+            ? await probe.ProbeAsync(_pidFile, server, deadline)
+            : result;
     }
 
     /// <summary>Starts a poll, or returns the running one.</summary>
@@ -271,7 +291,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         if (_context.Postmaster.Process is ServerProcess.Running running)
         {
-            var (sql, version) = await _heartbeatProbe.ProbeAsync(_pidFile, running, _context.Now + HeartbeatTimeout);
+            var (sql, version) = await QueryAsync(_heartbeatProbe, running, HeartbeatTimeout);
             _context.Readings.UpdateSql(sql, version);
             if (sql is SqlReading.Answered { InRecovery: false })
             {
@@ -457,7 +477,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         _rateLimiter.RecordProbe(_context.Now);
-        var (sql, version) = await _onDemandProbe.ProbeAsync(_pidFile, running, _context.Now + OnDemandProbeTimeout);
+        var (sql, version) = await QueryAsync(_onDemandProbe, running, OnDemandProbeTimeout);
         _context.Readings.UpdateSql(sql, version);
         return sql;
     }

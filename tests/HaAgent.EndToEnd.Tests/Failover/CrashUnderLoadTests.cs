@@ -39,21 +39,30 @@ public class CrashUnderLoadTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
+        // The postmaster waits 5 s for the suspended process, so the recovery cannot end before the agent reacts.
         await using var session = await primary.ConnectAsync();
+        SignalProcesses(primary, "background writer", Signal.Stop);
         LinuxProcesses.Send(session.ProcessID, Signal.Kill);
 
-        await Cluster.WaitForLeaderAsync(ShortTimeout, otherThan: primary);
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: primary);
         await AssertRecoveredAsync(writer);
     }
 
     [Fact]
-    public async Task RestartsInPlaceAndReconnectsStandby_WhenStartTimeoutIsSet()
+    public async Task RecoversInPlaceAndReconnectsStandby_WhenStartTimeoutIsSet()
     {
         var primary = await StartUnderLoadAsync("on", new JsonObject { ["primary_start_timeout"] = 300 }, nodes: 2);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
         primary.KillPostgres();
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+
+        await using var session = await primary.ConnectAsync();
+        LinuxProcesses.Send(session.ProcessID, Signal.Kill);
+        await Eventually.HoldsAsync("the backend has exited", ShortTimeout, () =>
+            !LinuxProcesses.IsAlive(session.ProcessID)
+        );
 
         await AssertRecoveredAsync(writer);
         await AssertWritableAsync(primary.Name);

@@ -202,7 +202,7 @@ internal sealed class SimServerMonitor
             : reading;
     }
 
-    /// <summary>Polls when the children of a primary crash. The first query finds only a broken connection.</summary>
+    /// <summary>Waits until the children of a primary crash, and then polls until the server has recovered.</summary>
     private async Task WatchForPanicAsync(SimServerInstance primary)
     {
         (_watchedPrimary, _isWatching) = (primary, true);
@@ -214,11 +214,11 @@ internal sealed class SimServerMonitor
             )
             .ConfigureAwait(false);
         _isWatching = false;
-        if (primary.IsAlive)
+        while (primary.IsAlive && _watchedPrimary == primary && !_isWatching)
         {
             RequestFreshPoll();
-            await _context.RandomDelayAsync(10, 20).ConfigureAwait(false);
-            RequestFreshPoll();
+            var interval = _cache.Latest.Sql is SqlReading.Rejecting ? 250 : 50;
+            await _context.SleepAsync(TimeSpan.FromMilliseconds(interval)).ConfigureAwait(false);
         }
     }
 
