@@ -9,6 +9,8 @@ internal static class CrashUnderLoad
 {
     public const string Name = "crash under load";
 
+    private static readonly TimeSpan CommitTime = TimeSpan.FromMilliseconds(2);
+
     /// <summary>Crashes the postmaster or a backend of the leader.</summary>
     public static ActiveFault? Inject(FaultContext context)
     {
@@ -19,7 +21,10 @@ internal static class CrashUnderLoad
 
         var recoveryTime = context.Random.Seconds(1.5, 30);
         var isBackendCrash = context.Random.NextBool(0.3);
-        Crash(primary, recoveryTime, isBackendCrash);
+
+        // Crash right after a commit, which the standbys have probably not received yet.
+        primary.Transactions.Write(leader.Name, onAcknowledged: _ => { });
+        primary.Schedule(CommitTime, () => Crash(primary, recoveryTime, isBackendCrash));
         context.RecordHit(Name);
         var process = isBackendCrash ? "a backend" : "the postmaster";
         return new($"{process} of {leader}, {recoveryTime.TotalSeconds:0.0} s of recovery", TimeSpan.Zero);
