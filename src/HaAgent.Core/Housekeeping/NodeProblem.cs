@@ -30,7 +30,9 @@ internal static class NodeProblem
         ?? FindLogicalSlotProblem(view)
         ?? FindMarginProblem(view);
 
-    /// <summary>With Patroni's timing, a restart of etcd is no reason for an alert, so the warning is only logged.</summary>
+    /// <summary>
+    /// With Patroni's timing, a restart of etcd is no reason for an alert, so the warning is only logged.
+    /// </summary>
     private static string? FindMarginProblem(NodeView view) =>
         view.State.Dcs.ShortTiming.IsActive ? view.State.Housekeeping.MarginProblem : null;
 

@@ -110,7 +110,9 @@ internal static class FailsafePolicy
     /// Returns the timeout of a failsafe request: the time until fencing is due, but at least a quarter of the time
     /// until the write authority expires, and at most <see cref="MaxRequestTimeout"/>.
     /// </summary>
-    /// <remarks>With a short <c>ttl</c> there is no time for a second round after a timeout, so the first gets all of it.</remarks>
+    /// <remarks>
+    /// With a short <c>ttl</c> there is no time for a second round after a timeout, so the first gets all of it.
+    /// </remarks>
     public static TimeSpan GetRequestTimeout(NodeView view)
     {
         var (untilFencing, quarter) = (view.Authority.FenceAt - view.At, (view.Authority.Until - view.At) / 4);

@@ -6,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>Loses hosts under the fast failover profile. A lost host neither responds nor refuses connections.</summary>
+/// <summary>
+/// Loses hosts under the fast failover profile. A lost host neither responds nor refuses connections.
+/// </summary>
 public class FastProfileHostLossTests : ClusterTestBase
 {
     private static readonly TimeProvider Clock = TimeProvider.System;

@@ -62,7 +62,9 @@ public class FastProfileSoakTests : ClusterTestBase
     private static async Task<int> GetTimelineAsync(TestNode primary) =>
         Convert.ToInt32(await primary.QueryAsync("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"), 16);
 
-    /// <summary>Alternates between SIGKILL and SIGTERM, and between two restarts of the leader and two of a follower.</summary>
+    /// <summary>
+    /// Alternates between SIGKILL and SIGTERM, and between two restarts of the leader and two of a follower.
+    /// </summary>
     private async Task<EtcdRestart> RestartEtcdMemberAsync(int round)
     {
         var restart = new EtcdRestart(IsKill: round % 2 == 0, IsLeader: round % 4 < 2);

@@ -59,7 +59,9 @@ public class FailoverProfileSettingTests : ClusterTestBase
         await Eventually.HoldsAsync("the stall is counted", ShortTimeout, async () =>
             await GetStallCountAsync(replica) != before
         );
-        await WaitForListedProblemAsync(replica, "the "); // On a busy machine, a slow renewal may be the latest warning.
+
+        // On a busy machine, the listed warning may be that of a slow renewal.
+        await WaitForListedProblemAsync(replica, "the ");
         Assert.Contains("the HA loop was stalled for", replica.ReadLogTail(1000), StringComparison.Ordinal);
     }
 

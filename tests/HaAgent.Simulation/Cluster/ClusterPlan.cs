@@ -37,7 +37,9 @@ internal sealed record ClusterPlan
     /// </summary>
     public bool HasFastProfile { get; init; }
 
-    /// <summary>The <c>ttl</c> of an agent that does not use short timing, for example before it knows a leader.</summary>
+    /// <summary>
+    /// The <c>ttl</c> of an agent that does not use short timing, for example before it knows a leader.
+    /// </summary>
     public int FallbackTtl => HasFastProfile ? 30 : Math.Max(Ttl, PatroniMinimumTtl);
     public bool UsePgRewind { get; init; } = true;
 

@@ -326,7 +326,9 @@ public sealed class TestCluster : IAsyncDisposable
         });
     }
 
-    /// <summary>Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire.</summary>
+    /// <summary>
+    /// Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire.
+    /// </summary>
     public async Task KillHostAndRevokeLeaseAsync(TestNode node)
     {
         await node.KillHostAsync();

@@ -150,7 +150,9 @@ public sealed class EtcdServer : IAsyncDisposable
         return await http.GetStringAsync(new Uri(_metricsUrl + "/metrics"));
     }
 
-    /// <summary>Sends SIGTERM and waits until the member has exited. A Raft leader first transfers its leadership.</summary>
+    /// <summary>
+    /// Sends SIGTERM and waits until the member has exited. A Raft leader first transfers its leadership.
+    /// </summary>
     public async Task StopAsync()
     {
         if (_process is { } process && process.Send(Signal.Terminate))
