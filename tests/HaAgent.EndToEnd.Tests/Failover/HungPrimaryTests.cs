@@ -66,7 +66,7 @@ public class HungPrimaryTests : ClusterTestBase
         options.DcsOverrides["synchronous_mode"] = true;
         await PrepareAsync(options);
         var leader = Cluster.Nodes[0];
-        using var volume = await LoopVolume.MountAsync(Path.Combine(leader.RootDirectory, "volume"), 300);
+        var volume = await Cluster.MountLoopVolumeAsync(leader, 300);
         var walOption = new JsonObject { ["waldir"] = Path.Combine(volume.MountPoint, "wal") };
         leader.WriteConfiguration(
             isOnlyWalFrozen
@@ -134,7 +134,7 @@ public class HungPrimaryTests : ClusterTestBase
         Assert.SkipWhen(LoopVolume.UnavailableReason is not null, LoopVolume.UnavailableReason ?? "");
         await PrepareAsync(CreateOptions(TimeoutSeconds) with { Nodes = 1 });
         var leader = Cluster.Nodes[0];
-        using var volume = await LoopVolume.MountAsync(Path.Combine(leader.RootDirectory, "volume"), 300);
+        var volume = await Cluster.MountLoopVolumeAsync(leader, 300);
         leader.WriteConfiguration(
             leader.Configuration with
             {

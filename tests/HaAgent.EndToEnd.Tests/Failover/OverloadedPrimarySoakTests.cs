@@ -48,7 +48,7 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
             }
         );
         var leader = Cluster.Nodes[0];
-        using var volume = await LoopVolume.MountAsync(Path.Combine(leader.RootDirectory, "volume"), 4096);
+        var volume = await Cluster.MountLoopVolumeAsync(leader, 4096);
         leader.WriteConfiguration(
             leader.Configuration with
             {

@@ -22,6 +22,7 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly ClusterOptions _options;
     private readonly List<TestNode> _nodes = [];
     private readonly Dictionary<string, SmallVolume> _volumes = [];
+    private readonly List<LoopVolume> _loopVolumes = [];
 
     private TestCluster(ClusterOptions options, TempDirectory directory) =>
         (_options, _directory) = (options, directory);
@@ -284,6 +285,13 @@ public sealed class TestCluster : IAsyncDisposable
     /// </summary>
     public SmallVolume GetVolume(TestNode node) => _volumes[node.Name];
 
+    /// <summary>Mounts a volume in the directory of a node. The cluster unmounts it after stopping the node.</summary>
+    public async Task<LoopVolume> MountLoopVolumeAsync(TestNode node, int mebibytes)
+    {
+        _loopVolumes.Add(await LoopVolume.MountAsync(Path.Combine(node.RootDirectory, "volume"), mebibytes));
+        return _loopVolumes[^1];
+    }
+
     /// <summary>Returns the names of the nodes that accept writes now. More than one means split-brain.</summary>
     public async Task<IReadOnlyList<string>> GetWritableNodesAsync()
     {
@@ -379,6 +387,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // A process that is blocked on a frozen volume could not be killed.
+        _loopVolumes.ForEach(volume => volume.Thaw());
         if (Witness is not null)
         {
             await Witness.DisposeAsync();
@@ -407,6 +417,7 @@ public sealed class TestCluster : IAsyncDisposable
             volume.Dispose();
         }
 
+        _loopVolumes.ForEach(volume => volume.Dispose());
         _directory.Dispose();
     }
 

@@ -63,7 +63,7 @@ public sealed class LoopVolume : IDisposable
     {
         Thaw();
 
-        // Unmount lazily, because processes may still use the volume. The loop device is detached with the last one.
+        // Unmount lazily, because a process may still be exiting. The loop device is then detached automatically.
         Run("umount", "--lazy", MountPoint);
         File.Delete(_image);
     }
