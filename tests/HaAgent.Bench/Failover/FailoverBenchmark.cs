@@ -135,13 +135,14 @@ internal sealed class FailoverBenchmark(
 
     private async Task<IReadOnlyList<string>> BuildNotesAsync() =>
         [
-            $"{string.Join(" and ", agents.Select(agent => agent.Name))}, PostgreSQL {PostgresInstallation.Major}, {rounds} rounds. Each cluster has three nodes and one etcd member, all on one machine with {Environment.ProcessorCount} CPUs.",
+            $"{string.Join(" and ", agents.Select(agent => agent.Name))}, PostgreSQL {PostgresInstallation.Major}, rounds per case: {rounds}. Each cluster has three nodes and one etcd member, all on one machine with {Environment.ProcessorCount} CPUs.",
+            "Replication is asynchronous unless the row names another mode.",
             $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms.",
             $"Crash under load: SIGKILL to the postmaster after {PgbenchLoad.Seconds} s of pgbench with {PgbenchLoad.Clients} clients, scale {PgbenchLoad.Scale} and shared_buffers={PgbenchLoad.SharedBuffers}.",
-            "Hung primary: SIGSTOP to all PostgreSQL processes, in asynchronous mode.",
+            "Hung primary: SIGSTOP to all PostgreSQL processes.",
             await TestNetwork.GetUnavailableReasonAsync() is { } reason
-                ? $"Lost host: all processes are killed, in asynchronous mode. Packets are not dropped. {reason}"
-                : "Lost host: all processes are killed and the host's packets are dropped, in asynchronous mode.",
+                ? $"Lost host: all processes are killed. Packets are not dropped. {reason}"
+                : "Lost host: all processes are killed and the host's packets are dropped.",
             "Default timing: ttl=30, loop_wait=10, retry_timeout=10. Shortest timing: the fast failover profile for HaAgent, and ttl=20, loop_wait=1, retry_timeout=3 for Patroni.",
         ];
 

@@ -38,6 +38,7 @@ internal sealed record FailoverCase(
         new("Hung primary, shortest timing", Outage.HungPrimary, UsesShortestTiming: true),
         new("Lost host, default timing", Outage.LostHost),
         new("Lost host, shortest timing", Outage.LostHost, UsesShortestTiming: true),
+        new("Lost host, shortest timing, synchronous", Outage.LostHost, "on", UsesShortestTiming: true),
     ];
 
     /// <summary>True if the gap consists mostly of a timeout, during which the cluster uses almost no CPU.</summary>
