@@ -55,6 +55,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly WalChunkExchange _walChunks;
     private readonly ClusterBootstrapper _bootstrapper;
     private readonly ReplicaCreator _replicaCreator;
+    private readonly WalArchiveCommands _archive;
     private readonly PgRewind _rewind;
     private readonly LogicalSlotCopier _slotCopier;
     private readonly DivergenceInspector _divergenceInspector;
@@ -84,7 +85,8 @@ public sealed class LocalPostgresServer : IPostgresServer
         _replicaCreator = new ReplicaCreator(context, _directoryManager);
         _divergenceInspector = new DivergenceInspector(context);
         _divergedWalSaver = new DivergedWalSaver(context);
-        _rewind = new PgRewind(context, SaveDivergedWalAsync);
+        _archive = new WalArchiveCommands(context);
+        _rewind = new PgRewind(context, _archive, SaveDivergedWalAsync);
         _slotCopier = new LogicalSlotCopier(context);
         _remotePrimaryLocator = new RemotePrimaryLocator(context);
     }
@@ -186,7 +188,16 @@ public sealed class LocalPostgresServer : IPostgresServer
         Instant deadline,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => RunJobAsync(() => _starter.RunAsync(plan, deadline, timeout, cancellationToken));
+    ) =>
+        RunJobAsync(() =>
+        {
+            if (!plan.AsPrimary)
+            {
+                _archive.BeginArchivingAfterCrash();
+            }
+
+            return _starter.RunAsync(plan, deadline, timeout, cancellationToken);
+        });
 
     public bool Signal(StopMode mode) =>
         _context.Postmaster.RequestStop(

@@ -63,7 +63,8 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
             throw new IOException("PostgreSQL is not running as a standby");
         }
 
-        WalChunkFiles.Append(context.DataDirectory, directory.SystemIdentifier, chunk);
+        var archivesOnStandby = context.Configuration.ArchiveMode == "always";
+        WalChunkFiles.Append(context.DataDirectory, directory.SystemIdentifier, chunk, archivesOnStandby);
         return true;
     }
 

@@ -21,6 +21,7 @@ namespace HaAgent.Postgres.Rewind;
 /// </remarks>
 internal sealed class PgRewind(
     ServerContext context,
+    WalArchiveCommands archive,
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
@@ -42,7 +43,6 @@ internal sealed class PgRewind(
     /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
     private static readonly string[] ErrorIndicators = ["error:", "fatal:", "--help\" for more information"];
 
-    private readonly WalArchiveCommands _archive = new(context);
     private readonly SingleUserRecovery _recovery = new(context);
 
     /// <summary>
@@ -110,7 +110,7 @@ internal sealed class PgRewind(
         // The options of the tools depend on the version, which is not known yet if the agent has never started the
         // server.
         await context.Binary.GetInfoAsync(cancellationToken);
-        await _archive.ArchiveReadySegmentsAsync(cancellationToken);
+        await archive.ArchiveBeforeRewindAsync(cancellationToken);
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
         if (!HasReliableTimeline(control) && await _recovery.RunAsync(cancellationToken) is { } problem)
         {
@@ -338,7 +338,7 @@ internal sealed class PgRewind(
             if (
                 missing is null
                 || !restoredSegments.Add(missing)
-                || !await _archive.RestoreAsync(missing, cancellationToken)
+                || !await archive.RestoreAsync(missing, cancellationToken)
             )
             {
                 return result;

@@ -1,11 +1,12 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using HaAgent.Core.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 
 namespace HaAgent.Postgres.Rewind;
 
-/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> for a rewind, while the server is stopped.</summary>
+/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> for a former primary.</summary>
 /// <remarks>As in PostgreSQL, the commands are run by a shell after their placeholders have been replaced.</remarks>
 internal sealed partial class WalArchiveCommands(ServerContext context)
 {
@@ -13,32 +14,42 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private const string OldestSegmentName = "000000010000000000000001";
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
 
+    private volatile Task _backgroundArchiving = Task.CompletedTask;
+
     /// <summary>
     /// Archives the segments that are marked as ready, if archiving is configured. The rewind will remove WAL of the
     /// old timeline, and that WAL may exist nowhere else. The first failure is logged and ends the archiving.
     /// </summary>
-    public async Task ArchiveReadySegmentsAsync(CancellationToken cancellationToken)
+    public async Task ArchiveBeforeRewindAsync(CancellationToken cancellationToken)
     {
-        var parameters = context.Configuration.GetParameters(isPrimary: true);
-        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
-        var isArchiving = parameters.GetValueOrDefault("archive_mode") is "on" or "always";
-        var template = parameters.GetValueOrDefault("archive_command", "");
-        if (!isArchiving || template.Length == 0 || !Directory.Exists(archiveStatus))
+        await _backgroundArchiving.WaitAsync(cancellationToken);
+        if (context.Configuration.ArchiveMode is "on" or "always")
         {
-            return;
+            await ArchiveReadySegmentsAsync("before the rewind", cancellationToken);
         }
+    }
 
-        foreach (var ready in Directory.EnumerateFiles(archiveStatus, "*.ready").Order(StringComparer.Ordinal))
+    /// <summary>
+    /// Begins to archive the segments that a crashed primary has left, because that server is about to start as a
+    /// standby. Does nothing for any other server. The first failure is logged and ends the archiving.
+    /// </summary>
+    /// <remarks>
+    /// With <c>archive_mode = on</c>, the new primary regards these segments as archived, and a standby eventually
+    /// removes them without archiving them. The start does not wait, because the cluster may need this standby.
+    /// </remarks>
+    public void BeginArchivingAfterCrash()
+    {
+        var hasCrashed = context.Readings.Latest.Directory is DataDirectory.Initialized { IsCrashedPrimary: true };
+        if (hasCrashed && context.Configuration.ArchiveMode == "on" && _backgroundArchiving.IsCompleted)
         {
-            var name = Path.GetFileNameWithoutExtension(ready);
-            var result = await RunShellAsync(ExpandPlaceholders(template, name, "pg_wal/" + name), cancellationToken);
-            if (!result.Succeeded)
-            {
-                PgLog.StepFailed(context.Log, $"archiving {name} before the rewind", result.ErrorSummary);
-                return;
-            }
-
-            File.Move(ready, Path.Combine(archiveStatus, name + ".done"), overwrite: true);
+            // The command is not canceled when the agent exits, because that could leave a partial file in the archive.
+            _backgroundArchiving = Task.Run(() =>
+                StepRunner.RunAsync(context, "archiving WAL after the crash", logOnlyFailure: true, async () =>
+                {
+                    await ArchiveReadySegmentsAsync("after the crash", CancellationToken.None);
+                    return null;
+                })
+            );
         }
     }
 
@@ -85,6 +96,34 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         }
 
         return text.ToString();
+    }
+
+    private async Task ArchiveReadySegmentsAsync(string occasion, CancellationToken cancellationToken)
+    {
+        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
+        var template = context.Configuration.GetParameters(isPrimary: true).GetValueOrDefault("archive_command", "");
+        if (template.Length == 0 || !Directory.Exists(archiveStatus))
+        {
+            return;
+        }
+
+        foreach (var ready in Directory.EnumerateFiles(archiveStatus, "*.ready").Order(StringComparer.Ordinal))
+        {
+            if (context.Readings.Latest.InRecovery == false)
+            {
+                return; // The server has been promoted, so its own archiver continues.
+            }
+
+            var name = Path.GetFileNameWithoutExtension(ready);
+            var result = await RunShellAsync(ExpandPlaceholders(template, name, "pg_wal/" + name), cancellationToken);
+            if (!result.Succeeded)
+            {
+                PgLog.StepFailed(context.Log, $"archiving {name} {occasion}", result.ErrorSummary);
+                return;
+            }
+
+            File.Move(ready, Path.Combine(archiveStatus, name + ".done"), overwrite: true);
+        }
     }
 
     /// <summary>Runs a command in the data directory, to which <c>%p</c> is relative.</summary>

@@ -203,6 +203,9 @@ public sealed class PostgresEffectiveConfiguration
         );
     }
 
+    /// <summary>The configured <c>archive_mode</c> of a primary.</summary>
+    internal string ArchiveMode => GetParameters(isPrimary: true).GetValueOrDefault("archive_mode", "off");
+
     /// <summary>Returns all parameters of <c>postgresql.conf</c> for a role, except the recovery settings.</summary>
     /// <param name="isStandbyLeader">
     /// Whether the server is a standby that follows the primary of another cluster.

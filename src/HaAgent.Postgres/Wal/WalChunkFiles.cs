@@ -40,7 +40,8 @@ internal static class WalChunkFiles
     /// A WAL receiver would write the same bytes to the same place, so the chunk can be written at any time, and more
     /// than once.
     /// </remarks>
-    public static void Append(string dataDirectory, string systemIdentifier, WalChunk chunk)
+    /// <param name="archivesOnStandby">Whether <c>archive_mode</c> is <c>always</c>.</param>
+    public static void Append(string dataDirectory, string systemIdentifier, WalChunk chunk, bool archivesOnStandby)
     {
         var wal = Open(dataDirectory, systemIdentifier, chunk.Start.Timeline);
         var (first, end) = (chunk.Start.Lsn.Value, chunk.End.Value);
@@ -63,6 +64,24 @@ internal static class WalChunkFiles
         using var segment = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
         RandomAccess.Write(segment, chunk.Content.Span[overlap.Length..], (long)(first % wal.Size));
         RandomAccess.FlushToDisk(segment);
+        if (end % wal.Size == 0)
+        {
+            WriteArchiveStatus(dataDirectory, Path.GetFileName(path), archivesOnStandby);
+        }
+    }
+
+    /// <summary>
+    /// Marks a complete segment as a WAL receiver does. Without a mark, the server would archive the segment after a
+    /// promotion, although the former primary archives it too. Many archive commands fail permanently on a duplicate.
+    /// </summary>
+    private static void WriteArchiveStatus(string dataDirectory, string segment, bool archivesOnStandby)
+    {
+        var stem = Path.Combine(dataDirectory, "pg_wal", "archive_status", segment);
+        if (!File.Exists(stem + ".done") && !File.Exists(stem + ".ready"))
+        {
+            var path = stem + (archivesOnStandby ? ".ready" : ".done");
+            AtomicFile.Write(path, "", AtomicFile.GetDefaultMode(path, dataDirectory));
+        }
     }
 
     private static WalPageReader Open(string dataDirectory, string systemIdentifier, Timeline timeline) =>
