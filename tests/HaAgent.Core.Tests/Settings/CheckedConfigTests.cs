@@ -36,6 +36,7 @@ public class CheckedConfigTests
     )]
     [InlineData("""{"haagent.failover_profile":"fast"}""", "haagent.failover_profile = 'fast': must be nested in")]
     [InlineData("""{"failover_profile":"fast"}""", "failover_profile = 'fast': must be nested in")]
+    [InlineData("""{"haagent":{"profile":"fast"}}""", "haagent.profile = '(hidden)': is not a cluster-wide setting")]
     [InlineData("""{"ttl":null}""", "ttl = 'null': must be")]
     [InlineData("""{"loop_wait":0}""", "loop_wait = '0': must be")]
     [InlineData("""{"primary_start_timeout":1e999}""", "primary_start_timeout = '1e999': must be")]
@@ -68,6 +69,7 @@ public class CheckedConfigTests
     [InlineData("""{"standby_cluster":["h"]}""", false, true)]
     [InlineData("""{"pause":"maybe"}""", false, true)]
     [InlineData("""{"haagent":{"failover_profile":"quick"}}""", false, true)]
+    [InlineData("""{"haagent":{"profile":"fast"}}""", false, false)]
     [InlineData("""{"synchronous_mode":"qorum"}""", true, false)]
     [InlineData("""{"ttl":"x","maximum_lag_on_failover":"1MB"}""", false, false)]
     public void MakesMemberIneligible_WhenCriticalSettingIsInvalidWithoutLastGoodValue(

@@ -61,6 +61,12 @@ internal static partial class DynamicSchema
         ShowsValue = true,
     };
 
+    /// <summary>A misspelled key would otherwise leave the default in force without any message.</summary>
+    private static readonly SettingConstraint UnknownHaAgentSetting = new(
+        $"is not a cluster-wide setting. Use {FailoverProfile.Key}, {StepDownSettings.TimeoutKey} or {StepDownSettings.MinIntervalKey}",
+        _ => false
+    );
+
     private static readonly SettingConstraint UnwritableTimeout = new(
         $"must be off, or a whole number of seconds from {StepDownSettings.MinTimeoutSeconds} to {HaSettings.MaxTimeoutSeconds}",
         value =>
@@ -129,7 +135,7 @@ internal static partial class DynamicSchema
                 "of seconds, or a time such as 5min, ",
                 "s"
             ),
-            _ => Anything,
+            _ => UnknownHaAgentSetting,
         };
 
     private static SettingConstraint GetPostgresqlConstraint(string name) =>
