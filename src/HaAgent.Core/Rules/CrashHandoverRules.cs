@@ -28,6 +28,9 @@ internal static class CrashHandoverRules
     /// <summary>The longest time for which an attempted handover can delay crash recovery.</summary>
     private static readonly TimeSpan MaxHandoverTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long after the transfer the release waits for a standby with a higher priority.</summary>
+    private static readonly TimeSpan PreferredStandbyTimeout = TimeSpan.FromMilliseconds(500);
+
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -88,6 +91,11 @@ internal static class CrashHandoverRules
             return null;
         }
 
+        if (IsPreferredStandbyReplaying(view, wal, standbys, successor))
+        {
+            return null;
+        }
+
         var reason = CreateReason(ReasonId.CrashHandoverConfirmed, wal, successor.Name);
         return new ReleaseLock(wal.Final.Lsn, view.Settings.LoopWait, reason);
     }
@@ -103,8 +111,7 @@ internal static class CrashHandoverRules
         var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
         ImmutableArray<PeerAddress> peers = [.. standbys.Select(standby => standby.Address)];
         var isPolled = Candidates.AreFresh(view, peers, MissingWal.GetPollStart(view));
-        var mayStillQualify = !view.State.Server.HasWalTransferFailed && view.At < GetDeadline(view, wal);
-        if (FindSuccessor(view, wal, standbys, mayLackWal: true) is null || (isPolled && !mayStillQualify))
+        if (FindSuccessor(view, wal, standbys, mayLackWal: true) is null || (isPolled && !MayStillReplay(view, wal)))
         {
             return null;
         }
@@ -190,6 +197,31 @@ internal static class CrashHandoverRules
         );
         return wouldLoseElection ? null : best;
     }
+
+    /// <summary>
+    /// Returns whether a standby with a higher <c>failover_priority</c> than the successor is about to replay the WAL
+    /// that it was sent. That standby would lose an election that began now.
+    /// </summary>
+    private static bool IsPreferredStandbyReplaying(
+        NodeView view,
+        CrashedWal wal,
+        ImmutableArray<PolledStandby> standbys,
+        PolledStandby successor
+    )
+    {
+        var wasJustSent = MissingWal.WasSent(view) && view.At < view.State.Server.WalSentAt + PreferredStandbyTimeout;
+        if (!wasJustSent || !MayStillReplay(view, wal))
+        {
+            return false;
+        }
+
+        var preferred = FindSuccessor(view, wal, standbys, mayLackWal: true);
+        return preferred?.Status.Tags.FailoverPriority > successor.Status.Tags.FailoverPriority;
+    }
+
+    /// <summary>Returns whether the transfer has succeeded, and time remains to replay the WAL.</summary>
+    private static bool MayStillReplay(NodeView view, CrashedWal wal) =>
+        !view.State.Server.HasWalTransferFailed && view.At < GetDeadline(view, wal);
 
     private static (Lsn Position, int Priority) GetElectionRank(PolledStandby standby, CrashedWal wal) =>
         (Lsn.Max(standby.Status.Position, wal.Final.Lsn), standby.Status.Tags.FailoverPriority);

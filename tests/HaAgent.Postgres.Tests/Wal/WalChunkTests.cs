@@ -72,8 +72,11 @@ public sealed class WalChunkTests
         await a.StartAsync(asPrimary: false);
         var archive = Directory.CreateDirectory(Path.Combine(a.RootDirectory, "archive"));
 
-        await Eventually.HoldsAsync("the segment is marked as archived", TestServer.WaitTimeout, () =>
-            File.Exists(Path.Combine(a.Options.DataDirectory, "pg_wal", "archive_status", $"{segment}.done"))
+        await Eventually.HoldsAsync(
+            "the segment is marked as archived",
+            TestServer.WaitTimeout,
+            () => File.Exists(Path.Combine(a.Options.DataDirectory, "pg_wal", "archive_status", $"{segment}.done")),
+            TestServer.Cancellation
         );
         Assert.Contains(archive.GetFiles(), file => file.Name == segment);
     }

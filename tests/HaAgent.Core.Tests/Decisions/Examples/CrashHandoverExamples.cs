@@ -65,6 +65,16 @@ internal static class CrashHandoverExamples
             "The candidates have not replayed the WAL that was sent",
             Behind().AfterTransfer(new JobResult.Done(), Given.Now)
         ),
+        Expect<Decision.Wait>(
+            ReasonId.CrashHandoverPolling,
+            "The candidate with the higher priority has not replayed the WAL that was sent",
+            PreferredIsBehind()
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "The candidate with the higher priority has not replayed the WAL in time",
+            PreferredIsBehind().With(view => view with { At = view.At + TimeSpan.FromSeconds(0.5) })
+        ),
         Expect<Decision.ReleaseLock>(
             ReasonId.CrashHandoverConfirmed,
             "The transfer has failed for only one of the candidates",
@@ -192,6 +202,11 @@ internal static class CrashHandoverExamples
     private static Given Covered() => Crashed().WithStandby("b", Final).WithStandby("c", Final);
 
     private static Given Behind() => Crashed().WithStandby("b", Final - 8).WithStandby("c", Final - Mebibyte);
+
+    private static Given PreferredIsBehind() =>
+        Covered()
+            .WithStandby("c", Final - 8, c => c with { Tags = c.Tags with { FailoverPriority = 9 } })
+            .AfterTransfer(new JobResult.Done(), Given.Now);
 
     private static Given OnlyCandidate(
         ulong position,
