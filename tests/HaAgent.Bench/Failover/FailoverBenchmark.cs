@@ -77,7 +77,7 @@ internal sealed class FailoverBenchmark(
         }
     }
 
-    /// <summary>Measures one round of the cases that wait for a timeout, all at once and each in a new cluster.</summary>
+    /// <summary>Measures one round of the cases that wait for a timeout, in parallel and in new clusters.</summary>
     private Task MeasureTogetherAsync(IReadOnlyList<FailoverCase> cases, int round)
     {
         Trial[] trials = [.. cases.SelectMany(_ => agents, (failoverCase, agent) => new Trial(agent, failoverCase))];

@@ -16,7 +16,7 @@ internal static class PgbenchLoad
     public static Task InitializeAsync(TestNode primary) =>
         RunAsync(primary, "pgbench", ["--initialize", "--quiet", "--scale", Scale]);
 
-    /// <summary>Runs a checkpoint, which may take longer than the timeout of <see cref="TestNode.QueryAsync"/>.</summary>
+    /// <summary>Runs a checkpoint, which may outlast the timeout of <see cref="TestNode.QueryAsync"/>.</summary>
     public static Task CheckpointAsync(TestNode node) => RunAsync(node, "psql", ["--command", "CHECKPOINT"]);
 
     /// <summary>Starts pgbench, and returns the process after it has run for <see cref="Seconds"/>.</summary>
