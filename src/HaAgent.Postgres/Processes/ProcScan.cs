@@ -96,28 +96,19 @@ internal static class ProcScan
     public static List<int> FindChildren(int parent) => [.. EnumeratePids().Where(pid => GetParentPid(pid) == parent)];
 
     /// <summary>
-    /// Returns the titles of a process's children. Reads the kernel's list of children, which is much cheaper than a
-    /// scan of all processes.
+    /// Returns the children of a process from the kernel's list, which is much cheaper than a scan of all processes.
     /// </summary>
-    public static List<string> GetChildTitles(int pid)
-    {
-        var titles = new List<string>();
-        var line = Encoding.ASCII.GetString(
-            ReadProcFile(pid, $"task/{pid.ToString(CultureInfo.InvariantCulture)}/children")
-        );
-        foreach (var field in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (
-                int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var child)
-                && GetTitle(child) is { Length: > 0 } title
-            )
-            {
-                titles.Add(title);
-            }
-        }
+    public static List<int> ListChildren(int pid) =>
+        [
+            .. Encoding
+                .ASCII.GetString(ReadProcFile(pid, $"task/{pid.ToString(CultureInfo.InvariantCulture)}/children"))
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .Select(field => int.Parse(field, CultureInfo.InvariantCulture)),
+        ];
 
-        return titles;
-    }
+    /// <summary>Returns the titles of a process's children.</summary>
+    public static List<string> GetChildTitles(int pid) =>
+        [.. ListChildren(pid).Select(GetTitle).Where(title => title.Length > 0)];
 
     /// <summary>
     /// Returns the process's start time in seconds since the epoch, or null if the process has exited. The time is
@@ -248,6 +239,9 @@ internal static class ProcScan
     /// <summary>Like <see cref="GetCpuTicks"/>, but counts only the children that the process has reaped.</summary>
     public static long GetExitedChildrenCpuTicks(int pid) =>
         ReadStatFields(pid).Skip(13).Take(2).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+
+    /// <summary>Whether the process is running or is waiting for a CPU (state R).</summary>
+    public static bool IsRunnable(int pid) => ReadStatFields(pid) is ["R", ..];
 
     /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
     public static bool IsBlockedOnDisk(int pid) => ReadStatFields(pid) is ["D", ..];

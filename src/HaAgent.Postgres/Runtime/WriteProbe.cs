@@ -20,6 +20,9 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private Lsn _lastPosition;
     private string? _lastAwaitedWal;
 
+    /// <summary>The postmaster's children from before the first of the unanswered connection attempts.</summary>
+    private List<int>? _childrenBeforeLogin;
+
     public async Task<WriteProbeResult> RunAsync(Instant deadline)
     {
         var diskCheck = CheckDiskAsync(deadline);
@@ -66,6 +69,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         if (process != _probedProcess)
         {
             _probedProcess = process;
+            _childrenBeforeLogin = null;
             _connection.Reset();
         }
 
@@ -74,6 +78,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             return WriteFault.None;
         }
 
+        _childrenBeforeLogin ??= ProcScan.ListChildren(pid);
         var childTicks = ProcScan.GetExitedChildrenCpuTicks(pid);
         var outcome = await _connection.CheckAsync(monitor.PidFile, deadline);
         if (context.Postmaster.Process != process)
@@ -84,9 +89,13 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         if (!outcome.HasResponded)
         {
             // A postmaster that reaps backends is working through a flood of connections.
-            return ProcScan.GetExitedChildrenCpuTicks(pid) == childTicks ? WriteFault.NoResponse : WriteFault.None;
+            var hasReaped = ProcScan.GetExitedChildrenCpuTicks(pid) != childTicks;
+            return hasReaped || IsLoginWaitingForCpu(pid, _childrenBeforeLogin)
+                ? WriteFault.None
+                : WriteFault.NoResponse;
         }
 
+        _childrenBeforeLogin = null;
         if (outcome.IsStartingOrStopping != (context.Readings.Latest.Sql is SqlReading.Rejecting))
         {
             monitor.RequestPoll();
@@ -94,6 +103,12 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
         return IsWalStalled(outcome.AwaitedWal, pid) ? WriteFault.WalStalled : WriteFault.None;
     }
+
+    /// <summary>Returns whether the postmaster or one of its new backends is runnable.</summary>
+    /// <remarks>Older backends do not count, because they keep working while the postmaster hangs.</remarks>
+    private static bool IsLoginWaitingForCpu(int postmasterPid, List<int> childrenBeforeLogin) =>
+        ProcScan.IsRunnable(postmasterPid)
+        || ProcScan.ListChildren(postmasterPid).Except(childrenBeforeLogin).Any(ProcScan.IsRunnable);
 
     private bool IsWalStalled(string? awaitedWal, int postmasterPid)
     {
