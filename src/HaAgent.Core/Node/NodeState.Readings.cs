@@ -45,6 +45,7 @@ public sealed partial record NodeState
     private NodeState TrackWriteHealth(NodeView view)
     {
         var health = view.IsRunning() ? WriteHealth : WriteHealth.WithoutPostmaster();
+        health = health.WithKilledProcesses(view.IsKilled(), view.At);
         var wasRestarted =
             view.Postgres.Process is ServerProcess.Running running && running.Since > health.SteppingDownSince;
         var isIdle = view.Job is null && !Server.IsBeingFenced;
@@ -54,6 +55,12 @@ public sealed partial record NodeState
             LastVoluntaryFailover = VoluntaryFailover.Update(LastVoluntaryFailover, view.Cluster, view.At),
         };
     }
+
+    private static bool HasRunningSuccessor(NodeView view) =>
+        view.IsLeaderRunningPrimary()
+        || (
+            view.HasOtherLeader() && view.Cluster?.LeaderMember is { IsRunning: true, Role: PostgresRole.StandbyLeader }
+        );
 
     private bool IsStopPlanned(NodeView view)
     {
@@ -434,7 +441,7 @@ public sealed partial record NodeState
         {
             Dcs = state.Dcs.WithLeader(cluster, view.At),
             Peers = Peers.WithLeaderSeen(),
-            Leadership = view.IsLeaderRunningPrimary() ? Leadership.WithSuccessor() : Leadership,
+            Leadership = HasRunningSuccessor(view) ? Leadership.WithSuccessor() : Leadership,
         };
         var (leaderTimeline, localTimeline) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
         var canCompare = leaderTimeline.IsKnown && (localTimeline.IsKnown || IsStartupOverdue(view));

@@ -29,6 +29,12 @@ internal static class WriteFaultRules
 
     private static readonly TimeSpan KillInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long killed processes may take to exit. Freeing a large shared memory takes seconds.</summary>
+    private static readonly TimeSpan ExitGrace = TimeSpan.FromSeconds(5);
+
+    /// <summary>Replaces <see cref="ExitGrace"/> if the processes are probably blocked on the disk.</summary>
+    private static readonly TimeSpan ExitGraceOnHungDisk = TimeSpan.FromSeconds(1);
+
     /// <summary>The time for sending the missing WAL, and then again the time for its replay.</summary>
     private static readonly TimeSpan WalTransferTimeout = TimeSpan.FromSeconds(2);
 
@@ -82,8 +88,10 @@ internal static class WriteFaultRules
             return null;
         }
 
-        // A healthy process needs a moment to exit, and the server may then be restarted in place.
-        if (view.State.WriteHealth.KilledAt + KillInterval is { } graceEnd && view.At < graceEnd)
+        // This release checks no candidate and sends no WAL, so first give the processes time to exit.
+        var health = view.State.WriteHealth;
+        var grace = health.Fault == WriteFault.DiskHung ? ExitGraceOnHungDisk : ExitGrace;
+        if (view.HasLease() && health.AwaitingExitSince + grace is { } graceEnd && view.At < graceEnd)
         {
             return new Wait(ReasonId.KilledProcessesRemain, graceEnd);
         }

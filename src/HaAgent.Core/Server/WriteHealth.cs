@@ -47,6 +47,9 @@ public sealed record WriteHealth
     /// <summary>When the agent last killed the server because a shutdown hung; null if it never has.</summary>
     public Instant? KilledAt { get; private init; }
 
+    /// <summary>Since when the processes of a killed server have been seen to remain; null if none remain.</summary>
+    public Instant? AwaitingExitSince { get; private init; }
+
     internal WriteHealth WithResult(WriteProbeResult result) =>
         this with
         {
@@ -63,4 +66,10 @@ public sealed record WriteHealth
     internal WriteHealth WithoutStepDown() => SteppingDownSince is null ? this : this with { SteppingDownSince = null };
 
     internal WriteHealth WithKill(Instant at) => this with { KilledAt = at };
+
+    internal WriteHealth WithKilledProcesses(bool doRemain, Instant at) =>
+        this with
+        {
+            AwaitingExitSince = doRemain ? AwaitingExitSince ?? at : null,
+        };
 }

@@ -165,10 +165,20 @@ internal static class WriteFaultExamples
                 .WithWriteFault(WriteFault.NoResponse, seconds: 9)
                 .WithJob(new JobSpec.StopForRestart(Checkpoint: true))
         ),
+        Expect<Decision.Wait>(
+            ReasonId.KilledProcessesRemain,
+            "The leader's processes were killed in a restart 4 s ago and have not exited yet",
+            KilledLeader(seconds: 4).WithJob(new JobSpec.StopForRestart(Checkpoint: true))
+        ),
         Expect<Decision.ReleaseLock>(
             ReasonId.KilledProcessesRemain,
-            "The leader's killed processes cannot exit",
-            Given.Primary().Killed()
+            "The leader's killed processes have not exited for 5 s",
+            KilledLeader(seconds: 5)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.KilledProcessesRemain,
+            "The leader's killed processes have not exited for 1 s, and the disk hangs",
+            KilledLeader(seconds: 1).WithWriteFault(WriteFault.DiskHung)
         ),
         Expect<Decision.Wait>(
             ReasonId.KilledProcessesRemain,
@@ -204,6 +214,13 @@ internal static class WriteFaultExamples
     ];
 
     private static Given Overdue() => Given.Primary().WithWriteFault(WriteFault.DiskFull);
+
+    private static Given KilledLeader(int seconds)
+    {
+        var given = Given.Primary().Killed();
+        var earlier = given.Build() with { At = Given.Now - TimeSpan.FromSeconds(seconds) };
+        return given.WithState(_ => StateAfter.Readings(earlier));
+    }
 
     private static Given StoppedLeader()
     {
