@@ -28,6 +28,24 @@ internal static class PromotionDeadline
     public static bool SkipsRecoveryCommands(NodeView view) =>
         view.State.PromotionProgress.HasStalled && !view.HasOtherLeader();
 
+    /// <summary>
+    /// Returns how long the startup of a standby has made no progress, if that is too long and the recovery commands
+    /// may be the cause; otherwise null.
+    /// </summary>
+    public static TimeSpan? GetStartupStall(NodeView view)
+    {
+        var mayBeCausedByCommands =
+            view.Directory() is { HasStandbySignal: true } && !view.State.PromotionProgress.HasStalled;
+        var isEnabled = view.Settings is { StepDown.IsEnabled: true, Standby: null };
+        if (!isEnabled || !mayBeCausedByCommands || StalledStartup.Describe(view) is null)
+        {
+            return null;
+        }
+
+        var stall = view.At - view.Postgres.Startup?.AdvancedAt;
+        return stall >= view.Settings.StepDown.GetTimeout(view.Settings.Ttl) ? stall : null;
+    }
+
     /// <summary>Describes why the promotion is delayed, without a final period; null if it is not delayed.</summary>
     public static string? DescribeProblem(NodeView view)
     {

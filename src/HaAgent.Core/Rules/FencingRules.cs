@@ -17,6 +17,9 @@ namespace HaAgent.Core.Rules;
 /// </remarks>
 internal static class FencingRules
 {
+    private const string RestartWithoutCommands =
+        "PostgreSQL will be restarted without restore_command and recovery_end_command";
+
     public static readonly ImmutableArray<Rule> All =
     [
         new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
@@ -49,6 +52,11 @@ internal static class FencingRules
             "F90",
             "Stop a server whose promotion makes no progress, and keep the lock for one more attempt.",
             FenceIfPromotionStalled
+        ),
+        Rule.Automatic(
+            "F92",
+            "Stop a standby whose startup makes no progress if this node was the last leader and no member has taken over.",
+            FenceIfLastLeaderCannotStart
         ),
     ];
 
@@ -177,10 +185,26 @@ internal static class FencingRules
         // complete later. The deadline leaves time for an immediate shutdown, which also ends a hung restore_command.
         var nextStep = view.State.PromotionProgress.HasStalled
             ? "the leader lock will be released"
-            : "PostgreSQL will be restarted without restore_command and recovery_end_command";
+            : RestartWithoutCommands;
         return new Fence(
             view.At + FenceEscalation.MinFastShutdownTime,
             new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = nextStep })
+        );
+    }
+
+    private static Decision? FenceIfLastLeaderCannotStart(NodeView view)
+    {
+        // A node that loses the lock during a stalled promotion is restarted with the command that hangs. Other
+        // standbys are left alone, because one that was restored from a backup needs even a very slow restore_command.
+        var wasLastLeader = view.IsLeaderless() && view.State.Dcs.Loss?.Leader == view.Self;
+        if (!wasLastLeader || view.IsKilled() || PromotionDeadline.GetStartupStall(view) is not { } stall)
+        {
+            return null;
+        }
+
+        return new Fence(
+            view.At + FenceEscalation.MinFastShutdownTime,
+            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = RestartWithoutCommands })
         );
     }
 

@@ -67,6 +67,14 @@ internal static class TakeoverExamples
     private static Given Abstaining() =>
         Given.Replica().WithState(s => s.With(new() { AbstainUntil = Given.Now + TimeSpan.FromSeconds(25) }));
 
+    private static Given StalledAfterLossOf(string leader)
+    {
+        var startup = new StartupProgress(Given.Now - TimeSpan.FromMinutes(1), WalSegment: null);
+        return Observed(Observed(Given.Replica().WithLeader(leader)).WithoutLeader())
+            .StartingUp()
+            .With(view => view with { Postgres = view.Postgres with { Startup = startup } });
+    }
+
     private static Given CrashedReplica() =>
         Given.Stopped().WithState(s => s.With(new() { Record = new() { Upstream = new(new("a"), "postgres://a") } }));
 
@@ -123,6 +131,21 @@ internal static class TakeoverExamples
             Promoting(59, PromotionProgress.None.WithStall().WithStall())
         ),
         Expect<Decision.Wait>(ReasonId.JobRunning, "the promotion has stalled during a pause", Promoting(300).Paused()),
+        Expect<Decision.Fence>(
+            ReasonId.PromotionStalled,
+            "the startup of the last leader's standby has stalled, and there is no leader",
+            StalledAfterLossOf("b")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.StartingAsReplica,
+            "the startup of the last leader's standby has stalled without recovery commands too",
+            StalledAfterLossOf("b").WithState(s => s.Apply(new PromotionStalled()))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.StartingAsReplica,
+            "the startup of another standby has stalled, and there is no leader",
+            StalledAfterLossOf("a")
+        ),
         Expect<JobSpec.StartReplica>(ReasonId.StartAsReadOnly, "the promotion has stalled once", StoppedAfterStalls(1)),
         Expect<Decision.ReleaseLock>(
             ReasonId.PromotionFailed,
@@ -203,6 +226,11 @@ internal static class TakeoverExamples
             ReasonId.AcquiringAsBestCandidate,
             "another member has been the primary since this node released the lock",
             Election(Observed(Abstaining())).WithAllPeersPolled()
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "another member has been the standby leader since this node released the lock",
+            Election(Observed(Abstaining().InStandbyCluster())).WithAllPeersPolled()
         ),
         Expect<Decision.Wait>(
             ReasonId.Abstaining,
