@@ -54,6 +54,23 @@ public class WriteProbeTests
     }
 
     [Fact]
+    public async Task Succeeds_WhilePostmasterIsTooBusyToRespond()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30));
+
+        // The postmaster accepts no connection while it parses this file, which takes far longer than the round.
+        await File.AppendAllTextAsync(
+            Path.Combine(a.Options.DataDirectory, "pg_hba.conf"),
+            new string('\n', 20_000_000),
+            TestServer.Cancellation
+        );
+        await a.QueryAsync("SELECT pg_reload_conf()::text");
+
+        Assert.Equal(WriteFault.None, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(0.1))).Server);
+    }
+
+    [Fact]
     public async Task Succeeds_WhenServerRefusesTheLogin()
     {
         await using var a = await TestServer.StartPrimaryAsync();
