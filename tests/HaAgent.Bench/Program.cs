@@ -29,6 +29,7 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var patroni = options.SkipPatroni
         ? null
         : await PatroniInstallation.UnpackAsync(directory, repository).WaitAsync(cancellationToken);
+    MeasuredAgent[] agents = patroni is null ? [haAgent] : [haAgent, patroni];
     var report =
         options.Benchmark == BenchmarkOptions.Footprint
             ? await FootprintBenchmark.RunAsync(haAgent, patroni, options.IdleTime, cancellationToken)

@@ -115,7 +115,7 @@ internal sealed class FailoverBenchmark(
         }
 
         Console.WriteLine(
-            $"{trial.Case.Name}, {trial.Agent.Name}, round {round + 1}: {FormatGap(result.GapSeconds)}, {result.LostRows} rows lost"
+            $"{trial.Case.Name}, {trial.Agent.Name}, round {round + 1}: {FormatGap(result.GapSeconds)}, rows lost: {FormatLostRows([result])}"
         );
     }
 
@@ -129,7 +129,7 @@ internal sealed class FailoverBenchmark(
         [
             FormatGap(Median.Compute(results.Select(result => result.GapSeconds))),
             FormatGap(results.Max(result => result.GapSeconds)),
-            results.Sum(result => result.LostRows).ToString(CultureInfo.InvariantCulture),
+            FormatLostRows(results),
         ];
     }
 
@@ -145,6 +145,11 @@ internal sealed class FailoverBenchmark(
                 : "Lost host: all processes are killed and the host's packets are dropped.",
             "Default timing: ttl=30, loop_wait=10, retry_timeout=10. Shortest timing: the fast failover profile for HaAgent, and ttl=20, loop_wait=1, retry_timeout=3 for Patroni.",
         ];
+
+    private static string FormatLostRows(IReadOnlyList<OutageResult> results) =>
+        results.Any(result => result.LostRows is null)
+            ? "unknown"
+            : results.Sum(result => result.LostRows ?? 0).ToString(CultureInfo.InvariantCulture);
 
     private static string FormatGap(double seconds) =>
         double.IsFinite(seconds)

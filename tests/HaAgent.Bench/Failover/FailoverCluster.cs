@@ -11,8 +11,10 @@ namespace HaAgent.Bench.Failover;
 /// The longest time between two acknowledged commits, or infinity if writes did not resume within
 /// <see cref="FailoverCluster.OutageLimit"/>.
 /// </param>
-/// <param name="LostRows">The number of acknowledged rows that the primary lacks afterwards.</param>
-internal sealed record OutageResult(double GapSeconds, int LostRows);
+/// <param name="LostRows">
+/// The number of acknowledged rows that the primary lacks afterwards, or null if there is no primary.
+/// </param>
+internal sealed record OutageResult(double GapSeconds, int? LostRows);
 
 /// <summary>A three-node cluster with its own etcd, in which outages are caused and measured.</summary>
 internal sealed class FailoverCluster : IAsyncDisposable
@@ -254,7 +256,7 @@ internal sealed class FailoverCluster : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            return new OutageResult(double.PositiveInfinity, LostRows: 0);
+            return new OutageResult(double.PositiveInfinity, LostRows: null);
         }
 
         // A second interruption may follow, for example while the new primary waits for a synchronous standby.
