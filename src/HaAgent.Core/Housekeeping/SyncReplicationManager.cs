@@ -23,6 +23,8 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
 
     private static readonly TimeSpan ResumeInterval = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+
     private const string Activity = "a change of the synchronous standbys";
 
     private readonly SyncWarnings _warnings = new(loop.Logger);
@@ -87,6 +89,14 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         // after this step ended.
         loop.Node.ApplyAndWake(new SyncStepEnded(isSyncKeyWritten, Instant.Now(loop.Clock)));
         postgres.RequestProbe();
+        if (isSyncKeyWritten)
+        {
+            // Commits may be waiting for the next step, but a probe that finds no change does not wake the loop.
+            await loop.Faults.RunAsync("a probe of PostgreSQL", () =>
+                postgres.ProbeAsync(Instant.Now(loop.Clock) + ProbeTimeout, CancellationToken.None)
+            );
+            loop.Node.Wake();
+        }
     }
 
     /// <summary>Executes one step.</summary>

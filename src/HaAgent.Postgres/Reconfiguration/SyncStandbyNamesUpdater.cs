@@ -117,9 +117,9 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     private async Task TriggerStandbyRepliesAsync(CancellationToken cancellationToken)
     {
         await using var session = await context.ConnectAsync(ApplyTimeout, cancellationToken);
-        await session.ExecuteAsync(PostgresQueries.DisableSynchronousCommit);
-        await session.ExecuteAsync(PostgresQueries.WriteCommitRecord);
+        await session.ExecuteAsync(PostgresQueries.CommitLocally);
+        await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
         await Task.Delay(StandbyProgress.ReloadPropagationDelay, context.Clock, cancellationToken);
-        await session.ExecuteAsync(PostgresQueries.WriteCommitRecord);
+        await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
     }
 }

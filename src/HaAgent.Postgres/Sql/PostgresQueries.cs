@@ -113,16 +113,9 @@ internal static class PostgresQueries
 
     public const string Checkpoint = "CHECKPOINT";
 
-    public const string DisableSynchronousCommit = "SET synchronous_commit = off";
-
     /// <summary>
-    /// Assigns a transaction ID, so that the transaction writes a commit record to the WAL and nothing else.
-    /// </summary>
-    public const string WriteCommitRecord = "SELECT txid_current()";
-
-    /// <summary>
-    /// Like <see cref="WriteCommitRecord"/>, but only on a primary that has inserted WAL up to LSN $1 without flushing
-    /// it. Otherwise returns no row and writes nothing.
+    /// Writes a commit record and nothing else, but only on a primary that has inserted WAL up to LSN $1 without
+    /// flushing it. Otherwise returns no row and writes nothing.
     /// </summary>
     public const string WriteCommitRecordIfUnflushed = """
         SELECT txid_current()
@@ -130,6 +123,14 @@ internal static class PostgresQueries
                     THEN pg_current_wal_flush_lsn() < ($1::text)::pg_lsn
                          AND pg_current_wal_insert_lsn() >= ($1::text)::pg_lsn END
         """;
+
+    public const string CommitLocally = "SET synchronous_commit = local";
+
+    /// <summary>
+    /// Writes and flushes a commit record without changing any data. The restore point is needed because a transaction
+    /// that wrote no other WAL commits asynchronously, and is flushed up to <c>wal_writer_delay</c> later.
+    /// </summary>
+    public const string FlushCommitRecord = "SELECT txid_current(), pg_create_restore_point('haagent')::text";
 
     public const string CurrentSetting = "SELECT current_setting($1::text)";
 
