@@ -345,11 +345,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         );
     }
 
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
-    {
-        _connection.Timing = new EtcdTiming(ttl, loopWait, retryTimeout);
-        _refresher.NotifyTimingChanged();
-    }
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
+        _watch.ChangeTiming(new EtcdTiming(ttl, loopWait, retryTimeout));
 
     /// <summary>
     /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. A change to any

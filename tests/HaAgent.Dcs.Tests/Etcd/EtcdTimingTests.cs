@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 
@@ -36,5 +37,19 @@ public sealed class EtcdTimingTests
             + AttemptPlan.Create(timing.RetryTimeout, 3).AttemptTimeout
             + TimeSpan.FromMilliseconds(200);
         Assert.True(oneFailure < timing.MaxCacheAge && timing.MaxCacheAge <= timing.Ttl, $"{oneFailure}");
+    }
+
+    [Theory]
+    [InlineData(9, 11)]
+    [InlineData(20, 21)]
+    [InlineData(30, 21)]
+    public void ShorterTimingLeavesTimeForOneRead_WithinPreviousLimit(int changedAt, int expected)
+    {
+        var fast = new EtcdTiming(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+        var previousExpiry = Instant.Zero + EtcdTiming.Default.MaxCacheAge;
+        Assert.Equal(
+            Instant.Zero + TimeSpan.FromSeconds(expected),
+            fast.GetGraceEnd(previousExpiry, Instant.Zero + TimeSpan.FromSeconds(changedAt))
+        );
     }
 }

@@ -2,6 +2,7 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
@@ -32,6 +33,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
     private Task _running = Task.CompletedTask;
     private volatile int _lastFailure = (int)DcsFailure.TimedOut;
     private bool _wasFresh;
+    private long _graceEndTicks;
 
     public EtcdWatch(EtcdClient client, KeyCacheRefresher refresher, TimeProvider clock, ILogger log)
     {
@@ -80,6 +82,19 @@ internal sealed class EtcdWatch : IAsyncDisposable
     }
 
     public void Start() => _running = RunAsync(_stopSource.Token);
+
+    /// <summary>Applies new timing settings, and starts a read if they make one due.</summary>
+    public void ChangeTiming(EtcdTiming timing)
+    {
+        if (_refresher.ConfirmedAt is { } confirmed)
+        {
+            var graceEnd = timing.GetGraceEnd(confirmed + _connection.Timing.MaxCacheAge, _connection.Now);
+            Interlocked.Exchange(ref _graceEndTicks, graceEnd.Ticks);
+        }
+
+        _connection.Timing = timing;
+        _refresher.NotifyTimingChanged();
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -224,5 +239,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
     }
 
-    private bool IsFresh(Instant confirmedAt) => _connection.Now - confirmedAt <= _connection.Timing.MaxCacheAge;
+    private bool IsFresh(Instant confirmedAt) =>
+        _connection.Now - confirmedAt <= _connection.Timing.MaxCacheAge
+        || _connection.Now.Ticks < Interlocked.Read(ref _graceEndTicks);
 }

@@ -1,3 +1,5 @@
+using HaAgent.Core.Model;
+
 namespace HaAgent.Dcs.Etcd.Options;
 
 /// <summary>
@@ -44,4 +46,14 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
             return maxAge < Ttl ? maxAge : Ttl;
         }
     }
+
+    /// <summary>
+    /// Returns until when the cache stays usable after these settings have replaced others. A cache that was refreshed
+    /// on schedule can be older than the new <see cref="MaxCacheAge"/>, so the next read gets the usual time for
+    /// retries. The cache is never used for longer than the previous settings allowed.
+    /// </summary>
+    /// <param name="previousExpiry">When the cache would have become too old with the previous settings.</param>
+    /// <param name="changedAt">When the settings were changed.</param>
+    public Instant GetGraceEnd(Instant previousExpiry, Instant changedAt) =>
+        Instant.Min(previousExpiry, changedAt + (MaxCacheAge - RefreshInterval));
 }
