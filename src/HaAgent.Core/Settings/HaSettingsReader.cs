@@ -103,12 +103,15 @@ public static class HaSettingsReader
     private static void RejectClusterWideSettings(JsonObject? section)
     {
         string[] keys = [FailoverProfile.Key, StepDownSettings.TimeoutKey, StepDownSettings.MinIntervalKey];
-        if (Array.Find(keys, name => section?[name] is not null) is { } key && section?[key] is { } value)
+        var misplaced = Array.FindAll(keys, name => section?[name] is not null);
+        if (misplaced is [var key, ..] && section?[key] is { } value)
         {
+            var others = misplaced.Skip(1).Select(name => $" The same applies to haagent.{name}.");
             throw new ConfigurationException(
                 $"haagent.{key}",
                 TextualForm.Format(value),
                 "applies to the whole cluster. Set it with haagentctl edit-config, or under bootstrap.dcs for a new cluster."
+                    + string.Concat(others)
             );
         }
     }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
@@ -30,7 +32,8 @@ internal static class ChangeValidator
     )
     {
         var changes = DynamicDocument.CreatePatch(before, after);
-        var invalid = CheckedConfig.Validate(after).Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
+        var validated = CheckedConfig.Validate(after);
+        var invalid = validated.Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
         if (invalid[true].Any())
         {
             throw CreateRejection(string.Join('\n', invalid[true].Select(setting => setting.Message)));
@@ -45,7 +48,34 @@ internal static class ChangeValidator
         {
             await ValidateOnMemberAsync(context, cluster, settings, cancellationToken);
         }
+
+        WarnAboutOverriddenSettings(context, validated.Document, changes);
     }
+
+    private static void WarnAboutOverriddenSettings(CtlContext context, JsonObject document, JsonObject changes)
+    {
+        var local = new LocalSettings(Postgresql: null, Tags: null, HasBootstrap: false);
+        if (HaSettingsReader.Read(document, local) is not HaSettingsResult.Accepted { Settings: var settings })
+        {
+            return;
+        }
+
+        foreach (var (name, _) in changes.Where(change => IsOverridden(settings, change.Key, change.Value)))
+        {
+            context.Log.Warning(
+                $"The change of {name} has no effect while the failover profile \"{settings.Profile.Name}\" is in force. "
+                    + "To use the value, set haagent.failover_profile to default"
+            );
+        }
+    }
+
+    private static bool IsOverridden(HaSettings settings, string name, JsonNode? value) =>
+        name switch
+        {
+            "ttl" or "loop_wait" or "retry_timeout" => value is not null && settings.Profile.Timing is not null,
+            "failsafe_mode" => ValueParsers.ParseBool(value) == false && settings.IsFailsafeConfigured,
+            _ => false,
+        };
 
     private static CtlException CreateRejection(string lines) => new($"The configuration was not changed:\n{lines}");
 

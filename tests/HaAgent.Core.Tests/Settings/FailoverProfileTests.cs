@@ -58,6 +58,23 @@ public class FailoverProfileTests
         Assert.Contains("haagentctl edit-config", rejected.Problem, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("unwritable_timeout")]
+    [InlineData("min_failover_interval")]
+    [InlineData("failover_profile unwritable_timeout min_failover_interval")]
+    public void NamesEveryClusterWideSettingInLocalConfiguration(string names)
+    {
+        var section = new JsonObject();
+        foreach (var name in names.Split(' '))
+        {
+            section[name] = "10";
+        }
+
+        var local = new LocalSettings(null, null, HasBootstrap: false, section);
+        var rejected = Assert.IsType<HaSettingsResult.Rejected>(HaSettingsReader.Read(dynamic: null, local));
+        Assert.All(section, pair => Assert.Contains($"haagent.{pair.Key}", rejected.Problem, StringComparison.Ordinal));
+    }
+
     private static (FailoverProfile, Timing?, bool) Summarize(HaSettings settings) =>
         (settings.Profile, settings.ShortTiming, settings.IsFailsafeConfigured);
 

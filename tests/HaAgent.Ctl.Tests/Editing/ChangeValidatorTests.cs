@@ -19,6 +19,21 @@ public class ChangeValidatorTests
         Assert.Contains(message, result.Error, Ordinal);
     }
 
+    [Theory]
+    [InlineData("fast", "ttl=60", true)]
+    [InlineData("fast", "failsafe_mode=false", true)]
+    [InlineData("fast", "failsafe_mode=true", false)]
+    [InlineData("default", "ttl=60", false)]
+    [InlineData("default", "failsafe_mode=false", false)]
+    public async Task Warns_WhenProfileOverridesChange(string profile, string assignment, bool isOverridden)
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["config"] = $$$"""{"haagent":{"failover_profile":"{{{profile}}}"}}""";
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-s", assignment);
+        Assert.Equal((0, 1), (result.ExitCode, cluster.Writes));
+        Assert.Equal(isOverridden, result.Error.Contains("has no effect while the failover profile", Ordinal));
+    }
+
     [Fact]
     public async Task Warns_WhenUnchangedSettingIsInvalid()
     {

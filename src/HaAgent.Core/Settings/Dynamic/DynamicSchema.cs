@@ -68,7 +68,7 @@ internal static partial class DynamicSchema
     );
 
     private static readonly SettingConstraint UnwritableTimeout = new(
-        $"must be off, or a whole number of seconds from {StepDownSettings.MinTimeoutSeconds} to {HaSettings.MaxTimeoutSeconds}",
+        $"must be off, or a time from {StepDownSettings.MinTimeoutSeconds} to {HaSettings.MaxTimeoutSeconds} seconds, such as 30 or 1min",
         value =>
             StepDownSettings.IsOff(value)
             || ValueParsers.ParseInteger(value, "s")
