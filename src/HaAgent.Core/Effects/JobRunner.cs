@@ -25,7 +25,10 @@ internal sealed class JobRunner(
         "standby_cluster is set, so no server of this cluster may accept writes";
     private const string NoGuardMessage = "the lease guard is not running, has fired, or its deadline has passed";
 
-    private readonly JobSteps _steps = new(postgres, new BeforeStopScript(postgres, scripts, settings), loop.Clock);
+    private readonly JobSteps _steps = new(postgres, new BeforeStopScript(postgres, scripts, settings), loop.Clock)
+    {
+        Kills = loop.Kills,
+    };
     private CancellationTokenSource? _cancellation;
     private TaskCompletionSource<bool>? _permission;
     private long _lastId;

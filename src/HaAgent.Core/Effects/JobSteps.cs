@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 
@@ -56,6 +57,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     /// the setting, and failing the promotion is costly because there may be no other candidate.
     /// </summary>
     private const int MaxSetSyncStandbyNamesAttempts = 3;
+
+    public KillMeter Kills { get; init; } = new();
 
     private Instant Now => Instant.Now(clock);
 
@@ -538,7 +541,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             return new JobResult.Done();
         }
 
-        postgres.Kill();
+        Kills.Measure(postgres.Kill, clock);
         return await postgres.WaitForExitAsync(Now + KillTimeout, cancellationToken)
             ? new JobResult.Done()
             : new JobResult.Failed(

@@ -37,6 +37,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// <summary>How long to wait for killed processes to exit before they are considered blocked on the disk.</summary>
     private static readonly TimeSpan KilledExitTimeout = TimeSpan.FromMilliseconds(500);
 
+    public KillMeter Kills { get; init; } = new();
+
     /// <summary>
     /// Fences the server. Completes when the postmaster has exited, or when SIGKILL is pending for all processes that
     /// cannot exit.
@@ -85,7 +87,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
             return;
         }
 
-        LeadershipLog.Killing(logger, (Instant.Now(clock) - startedAt).TotalSeconds);
+        LogKill(hadTimeToStop: remaining > TimeSpan.Zero, Instant.Now(clock) - startedAt);
         var blockedAt = Instant.Now(clock) + KilledExitTimeout;
         do
         {
@@ -95,13 +97,25 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
                 return;
             }
 
-            postgres.Kill();
+            Kill();
         } while (!await HasExitedByAsync(Instant.Now(clock) + KillInterval, cancellationToken));
         guard.TryDisarm(requireNoServerProcesses: true);
     }
 
     /// <summary>Goes directly to the last step, SIGKILL, and does not wait for the result.</summary>
-    public void Kill() => postgres.Kill();
+    public void Kill() => Kills.Measure(postgres.Kill, clock);
+
+    private void LogKill(bool hadTimeToStop, TimeSpan elapsed)
+    {
+        if (hadTimeToStop)
+        {
+            LeadershipLog.Killing(logger, elapsed.TotalSeconds);
+        }
+        else
+        {
+            LeadershipLog.KillingAtOnce(logger, elapsed.TotalSeconds);
+        }
+    }
 
     private Task<bool> HasExitedByAsync(Instant limit, CancellationToken cancellationToken) =>
         WaitUntilAsync(limit, until => postgres.WaitForExitAsync(until, cancellationToken));

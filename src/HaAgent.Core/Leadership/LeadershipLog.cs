@@ -23,6 +23,13 @@ internal static partial class LeadershipLog
     public static partial void Killing(ILogger logger, double took);
 
     [LoggerMessage(
+        EventId = 2703,
+        Level = LogLevel.Warning,
+        Message = "Fencing does not wait for a shutdown: killing the processes of PostgreSQL after {Took:0.000} s"
+    )]
+    public static partial void KillingAtOnce(ILogger logger, double took);
+
+    [LoggerMessage(
         EventId = 2700,
         Level = LogLevel.Error,
         Message = "Fenced by SIGKILL: some processes are blocked in the kernel, but they can no longer acknowledge a commit"

@@ -228,10 +228,12 @@ internal sealed class Cycle(
         if (result.Decision is Decision.Fence fence)
         {
             var remaining = view.Authority is WriteAuthority.None ? TimeSpan.Zero : view.Authority.Until - view.At;
+            var within = Math.Max(0, (fence.Deadline - view.At).TotalSeconds);
             LoopLog.Fencing(
                 loop.Logger,
                 view.Self,
-                Math.Max(0, (fence.Deadline - view.At).TotalSeconds),
+                within,
+                DescribeTimeLimit(within),
                 text,
                 result.RuleId,
                 remaining.TotalSeconds,
@@ -259,6 +261,9 @@ internal sealed class Cycle(
             LoopLog.Heartbeat(_heartbeatLogger, text, result.RuleId, reason.Id);
         }
     }
+
+    private static string DescribeTimeLimit(double seconds) =>
+        seconds < 0.05 ? "at once" : FormattableString.Invariant($"within {seconds:0.0} s");
 
     /// <summary>
     /// Returns whether the decision differs from the last logged one. Routine decisions, such as renewals, never count

@@ -81,7 +81,10 @@ public sealed class HaLoop : IDisposable
             dependencies.Guard,
             dependencies.AlarmClock,
             _logger
-        );
+        )
+        {
+            Kills = loop.Kills,
+        };
         var executor = new DecisionExecutor(handlers, _fenceEscalation, dependencies.Settings, loop);
         var publisher = new StatusPublisher(
             dependencies.StatusCache,
@@ -265,7 +268,7 @@ public sealed class HaLoop : IDisposable
         UpdateGuard();
         ApplyLoweredLoopWait();
         _meter.RecordCycle(Now - now);
-        _margins.RecordStall(Now - now);
+        _margins.RecordStall(now, Now);
         if (_node.ExitCode is not null)
         {
             return;
@@ -279,7 +282,7 @@ public sealed class HaLoop : IDisposable
     {
         if (_cycle.LastView is { } lastView && _plannedWakeUp is { } planned)
         {
-            _margins.RecordStall(wokenAt - planned);
+            _margins.RecordStall(planned, wokenAt);
             _faults.Run("the check of the timing margins", () => _margins.Check(lastView with { At = wokenAt }));
         }
     }

@@ -82,12 +82,13 @@ internal static partial class LoopLog
     [LoggerMessage(
         EventId = 2010,
         Level = LogLevel.Warning,
-        Message = "{Reason} (rule {RuleId}); PostgreSQL must stop accepting writes within {Within:0.0} s"
+        Message = "{Reason} (rule {RuleId}); PostgreSQL must stop accepting writes {TimeLimit}"
     )]
     public static partial void Fencing(
         ILogger logger,
         NodeName node,
         double within,
+        string timeLimit,
         string reason,
         string ruleId,
         double authorityLeft,

@@ -50,8 +50,12 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
         }
     }
 
-    /// <summary>Records for how long the loop could not react, because it woke up late or was busy.</summary>
-    public void RecordStall(TimeSpan duration) => _longestStall = duration > _longestStall ? duration : _longestStall;
+    /// <summary>Records a period in which the loop could not react, because it woke up late or was busy.</summary>
+    public void RecordStall(Instant start, Instant end)
+    {
+        var duration = loop.Kills.GetTimeOutsideKill(start, end);
+        _longestStall = duration > _longestStall ? duration : _longestStall;
+    }
 
     /// <summary>Compares the measurements since the last call with the margin of the timing in force.</summary>
     public void Check(NodeView view)
@@ -93,9 +97,10 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
 
     private void EndRenewal()
     {
-        if (Instant.Now(loop.Clock) - _renewingSince is { } duration && duration > _longestRenewal)
+        if (_renewingSince is { } since)
         {
-            _longestRenewal = duration;
+            var duration = loop.Kills.GetTimeOutsideKill(since, Instant.Now(loop.Clock));
+            _longestRenewal = duration > _longestRenewal ? duration : _longestRenewal;
         }
 
         _renewingSince = null;

@@ -1,3 +1,4 @@
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging;
 
@@ -10,4 +11,6 @@ namespace HaAgent.Core.Node;
 internal sealed record LoopServices(NodeContext Node, BackgroundTasks Background, TimeProvider Clock, ILogger Logger)
 {
     public FaultBarrier Faults => Background.Faults;
+
+    public KillMeter Kills { get; } = new();
 }

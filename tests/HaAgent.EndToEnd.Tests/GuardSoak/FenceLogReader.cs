@@ -61,7 +61,7 @@ internal sealed partial class FenceLogReader(TestNode node)
     private static partial Regex FiringLine();
 
     [GeneratedRegex(
-        @"Fenced by (?<mode>\w+) shutdown: no client backend was left after (?<took>[\d.]+) s|did not stop within (?<took>[\d.]+) s: killing its processes"
+        @"Fenced by (?<mode>\w+) shutdown: no client backend was left after (?<took>[\d.]+) s|did not stop within (?<took>[\d.]+) s: killing its processes|killing the processes of PostgreSQL after (?<took>[\d.]+) s"
     )]
     private static partial Regex FenceLine();
 }
