@@ -81,7 +81,10 @@ internal static class NodeProblem
     private static string? FindRepairProblem(NodeView view)
     {
         var server = view.State.Server;
-        var hasDiverged = view.HasOtherLeader() && view.HasDiverged();
+
+        // The data directory counts as damaged for as long as pg_rewind changes it, which is not a failure yet.
+        var isRewinding = view.Job is { Spec: JobSpec.Rewind };
+        var hasDiverged = view.HasOtherLeader() && view.HasDiverged() && !isRewinding;
         if (hasDiverged && !RepairRules.IsRepairAllowed(view) && !view.IsPaused())
         {
             return view.State.Divergence is { State: RewindState.Failed, HasTimelineCollision: false }
@@ -160,8 +163,11 @@ internal static class NodeProblem
             { } oversized
         )
         {
+            var advice = SlotSpaceMonitor.IsForLeader(view, oversized.Name)
+                ? "check that this replica is streaming"
+                : "let its consumer catch up";
             return $"the replication slot {oversized.Name} retains more WAL than there is free disk space; "
-                + "let its consumer catch up, or free some space";
+                + $"{advice}, or free some space";
         }
 
         return view.HasLease() ? view.State.Housekeeping.StandbyShortfall : null;

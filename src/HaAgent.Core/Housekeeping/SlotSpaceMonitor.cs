@@ -29,7 +29,10 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         {
             _isChecking = true;
             var retained = sql.Position.Value - largest.Restart.Value;
-            loop.Background.RunWithFaultBarrier(Activity, () => CheckFreeSpaceAsync(largest.Name, retained));
+            var isForLeader = IsForLeader(view, largest.Name);
+            loop.Background.RunWithFaultBarrier(Activity, () =>
+                CheckFreeSpaceAsync(largest.Name, retained, isForLeader)
+            );
         }
         else
         {
@@ -41,7 +44,11 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
     public static SlotReading? FindLargest(SqlReading.Answered sql) =>
         sql.Slots.Where(slot => slot.Restart.IsKnown && slot.Restart < sql.Position).MinBy(slot => slot.Restart.Value);
 
-    private async Task CheckFreeSpaceAsync(string slot, ulong retained)
+    /// <summary>Returns whether this replica keeps the slot for the leader, so that it has no consumer.</summary>
+    public static bool IsForLeader(NodeView view, string slot) =>
+        view.HasOtherLeader() && view.LeaderName().ToSlotName() == slot;
+
+    private async Task CheckFreeSpaceAsync(string slot, ulong retained, bool isForLeader)
     {
         var free = await loop.Faults.EvaluateAsync(
             Activity,
@@ -57,14 +64,19 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         // Halve the limit for a slot that is already published as oversized, so that the result does not flap.
         var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
         PublishOversizedSlot(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
-        if (_warning.IsDue(slot, retained, (ulong)bytes))
+        if (!_warning.IsDue(slot, retained, (ulong)bytes))
         {
-            SlotLog.RetainsTooMuchWal(
-                loop.Logger,
-                slot,
-                (long)retained / ByteCount.FromMebibytes(1).Value,
-                bytes / ByteCount.FromMebibytes(1).Value
-            );
+            return;
+        }
+
+        var mebibyte = ByteCount.FromMebibytes(1).Value;
+        if (isForLeader)
+        {
+            SlotLog.LeaderSlotRetainsTooMuchWal(loop.Logger, slot, (long)retained / mebibyte, bytes / mebibyte);
+        }
+        else
+        {
+            SlotLog.RetainsTooMuchWal(loop.Logger, slot, (long)retained / mebibyte, bytes / mebibyte);
         }
     }
 

@@ -33,6 +33,19 @@ internal static class StepDownPolicy
             return CreateReason(view, ReasonId.WriteProbeFailed);
         }
 
+        var delay = FindDelay(view);
+        if (delay == ReasonId.WriteFaultTooSoon && view.State.LastVoluntaryFailover is { } last)
+        {
+            var interval = view.Settings.StepDown.MinInterval;
+            var facts = new Facts
+            {
+                Text = view.State.WriteHealth.Fault.Describe(),
+                OtherText = FormattableString.Invariant($"{interval.TotalSeconds:0} s"),
+                Remaining = last.SeenAt + interval - view.At,
+            };
+            return new Reason(ReasonId.WriteFaultTooSoon, facts);
+        }
+
         var peers = Candidates.GetSwitchoverTargets(view);
         var wasPolled = peers.All(peer =>
             view.At < Candidates.GetReading(view, peer.Name)?.PolledAt + GetTimeout(view)
@@ -40,7 +53,7 @@ internal static class StepDownPolicy
         var lacksSuccessor = wasPolled && !HasSuccessor(view, peers);
         return CreateReason(
             view,
-            FindDelay(view) ?? (lacksSuccessor ? ReasonId.WriteFaultWithoutCandidate : ReasonId.WriteProbeFailed)
+            delay ?? (lacksSuccessor ? ReasonId.WriteFaultWithoutCandidate : ReasonId.WriteProbeFailed)
         );
     }
 

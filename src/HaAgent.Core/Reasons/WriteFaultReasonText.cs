@@ -2,7 +2,7 @@ namespace HaAgent.Core.Reasons;
 
 /// <summary>The messages about a server that hangs or cannot take writes.</summary>
 /// <remarks>
-/// Most of them are also published in the member key, so they contain no value that changes while the fault lasts.
+/// Most of them are also published in the member key, so they contain no value that changes more than once a minute.
 /// </remarks>
 internal static class WriteFaultReasonText
 {
@@ -18,7 +18,7 @@ internal static class WriteFaultReasonText
             (ReasonId.WriteFaultInPause, var facts) =>
                 $"{facts.Text}; there is no failover, because the cluster is paused",
             (ReasonId.WriteFaultTooSoon, var facts) =>
-                $"{facts.Text}; there is no failover until haagent.min_failover_interval has passed since the last one; haagentctl failover overrides this",
+                $"{facts.Text}; there is no failover until haagent.min_failover_interval ({facts.OtherText}) has passed since the last one, which takes up to {(int)Math.Ceiling(facts.Remaining.TotalMinutes)} min more; to fail over now, run haagentctl failover --candidate NAME",
             (ReasonId.WriteFaultWithoutCandidate, var facts) =>
                 $"{facts.Text}; there is no failover, because no healthy member can take over",
             (ReasonId.WriteFaultPollingCandidates, _) =>

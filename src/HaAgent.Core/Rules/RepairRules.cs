@@ -231,7 +231,7 @@ internal static class RepairRules
         if (view.State.Divergence.State == RewindState.Needed && MayRewindOrRemove(view))
         {
             var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
-            return new StartJob(new JobSpec.Stop($"running pg_rewind from {leader.Name}"), reason);
+            return new StartJob(new JobSpec.Stop($"stopping PostgreSQL for pg_rewind from {leader.Name}"), reason);
         }
 
         if (view.State.Divergence.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))

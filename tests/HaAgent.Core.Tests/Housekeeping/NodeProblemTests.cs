@@ -53,6 +53,25 @@ public class NodeProblemTests
         );
     }
 
+    [Theory]
+    [InlineData(60, 4)]
+    [InlineData(119, 4)]
+    [InlineData(299, 1)]
+    public void ReportsRestOfMinimumIntervalInWholeMinutes(int elapsedSeconds, int minutes)
+    {
+        var seenAt = Given.Now - TimeSpan.FromSeconds(elapsedSeconds);
+        var primary = Given
+            .Primary()
+            .WithWriteFault(WriteFault.DiskFull)
+            .WithState(s => s.With(new() { LastVoluntaryFailover = new(new(5), seenAt) }));
+        Assert.EndsWith(
+            $"(300 s) has passed since the last one, which takes up to {minutes} min more; "
+                + "to fail over now, run haagentctl failover --candidate NAME",
+            NodeProblem.Describe(primary),
+            StringComparison.Ordinal
+        );
+    }
+
     [Fact]
     public void ReportsRewindThatCannotStart() =>
         Assert.StartsWith(
@@ -97,6 +116,17 @@ public class NodeProblemTests
             RewindState.CheckDue,
             new DivergenceState().WithCheckDue().WithRepairFailed().WithStreaming(reachedTimeline: null).State
         );
+    }
+
+    [Fact]
+    public void ReportsNoFailure_WhileRewindIsRunning()
+    {
+        var damaged = Given
+            .Stopped()
+            .WithState(s => s.With(new() { Rewind = RewindState.Failed }))
+            .WithSettings(s => s with { UsePgRewind = true });
+        Assert.StartsWith("pg_rewind failed", NodeProblem.Describe(damaged), StringComparison.Ordinal);
+        Assert.Null(NodeProblem.Describe(damaged.WithJob(new JobSpec.Rewind(new(new("a"), "postgres://a")))));
     }
 
     [Fact]

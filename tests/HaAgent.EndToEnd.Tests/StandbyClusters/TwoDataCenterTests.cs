@@ -81,7 +81,7 @@ public class TwoDataCenterTests : ClusterTestBase
         );
         await AssertNoRowsLostAsync(writer, east.Nodes.Concat(west.Nodes));
         Assert.DoesNotContain(east.Nodes.Concat(west.Nodes), node =>
-            File.ReadAllText(node.LogFile).Contains("running pg_rewind", StringComparison.Ordinal)
+            File.ReadAllText(node.LogFile).Contains("pg_rewind from", StringComparison.Ordinal)
         );
         await AssertNoSplitBrainAsync();
     }
