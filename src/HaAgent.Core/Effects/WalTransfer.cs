@@ -11,6 +11,9 @@ namespace HaAgent.Core.Effects;
 /// </remarks>
 internal sealed class WalTransfer(IPostgresServer postgres, IPeers peers, TimeProvider clock)
 {
+    /// <summary>A transfer has stalled if one chunk takes longer than this.</summary>
+    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Sends the WAL to all recipients in parallel. The job fails if any transfer fails.</summary>
     public async Task<JobResult> RunAsync(JobSpec.SendWal job, CancellationToken cancellationToken)
     {
@@ -36,7 +39,8 @@ internal sealed class WalTransfer(IPostgresServer postgres, IPeers peers, TimePr
                 return $"the local WAL at {position} cannot be read";
             }
 
-            var remaining = job.Deadline - Instant.Now(clock);
+            var now = Instant.Now(clock);
+            var remaining = Instant.Min(job.Deadline, now + ChunkTimeout) - now;
             if (remaining <= TimeSpan.Zero)
             {
                 return $"the transfer to {recipient.Address.Name} timed out at {position}";

@@ -96,7 +96,7 @@ internal sealed partial class WriteProber(IPostgresServer postgres, Func<NodeVie
         }
         else
         {
-            FaultBegan(loop.Logger, fault.Describe());
+            FaultBegan(loop.Logger, loop.Node.State.WriteHealth.Description);
         }
     }
 

@@ -120,6 +120,11 @@ internal static class NodeProblem
             return $"PostgreSQL does not start; {SeeLog}";
         }
 
+        if (IncompleteRecord.FindAwaited(view) is { } record)
+        {
+            return $"PostgreSQL cannot stream until it is restarted to skip an incomplete WAL record at {record}";
+        }
+
         if (StalledStartup.Describe(view) is { } stalledStartup)
         {
             return stalledStartup;

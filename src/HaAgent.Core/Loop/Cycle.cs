@@ -242,6 +242,7 @@ internal sealed class Cycle(
         }
         else if (IsNewDecision(result))
         {
+            CrashLog.Write(loop.Logger, view, result.Decision);
             LoopLog.Decided(loop.Logger, GetLevel(result.Decision), text, result.RuleId, reason.Id);
         }
 

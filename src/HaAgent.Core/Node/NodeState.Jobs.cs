@@ -49,7 +49,10 @@ public sealed partial record NodeState
                 Server = Server.WithServerStopped(),
                 Divergence = Divergence.WithCheckDue(),
             },
-            JobSpec.SendWal => this with { Server = Server.WithWalSent(ended.Result is JobResult.Done, ended.At) },
+            JobSpec.SendWal send => this with
+            {
+                Server = Server.WithWalSent(send, ended.Result is JobResult.Done, ended.At),
+            },
             JobSpec.Stop { InterruptsCrashRecovery: true } => this,
             JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.WithServerStopped() },
             _ => this,
@@ -125,7 +128,7 @@ public sealed partial record NodeState
         (ended.Job, ended.Result) switch
         {
             (JobSpec.CheckDivergence check, JobResult.DivergenceChecked result) => ApplyDivergenceCheckResult(
-                check.Leader.Name,
+                check,
                 result.Facts,
                 ended.At
             ),
@@ -163,7 +166,7 @@ public sealed partial record NodeState
             Server = Server.WithStartFailed(asPrimary, detail, at),
         };
 
-    private NodeState ApplyDivergenceCheckResult(NodeName leader, DivergenceFacts facts, Instant at)
+    private NodeState ApplyDivergenceCheckResult(JobSpec.CheckDivergence job, DivergenceFacts facts, Instant at)
     {
         var hasTimelineCollision = DivergenceDetector.HasTimelineCollision(facts, Divergence.LastPrimaryTimeline);
         if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) is null)
@@ -172,7 +175,7 @@ public sealed partial record NodeState
         }
 
         var checkedLeader = new CheckedLeader(
-            leader,
+            job.Leader.Name,
             facts.LeaderTimeline,
             Dcs.LastWithLeader?.LeaderMember?.Timeline ?? default
         );
@@ -182,7 +185,7 @@ public sealed partial record NodeState
                 checkedLeader,
                 hasTimelineCollision ? null : DivergenceDetector.HasDiverged(facts)
             ),
-            Server = Server.WithoutRepairBackoff(),
+            Server = Server.WithoutRepairBackoff().WithComparison(job, facts, at),
             Data = RecordNewerHistory(facts, hasTimelineCollision),
         };
     }

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Replication;
@@ -142,7 +143,8 @@ public sealed partial record NodeState
             {
                 Server = server
                     .WithoutPostmaster(view.Settings.ReloadCount)
-                    .WithCrashedWal(view.Directory()?.CrashedWal),
+                    .WithCrashedWal(view.Directory()?.CrashedWal)
+                    .WithStandbysReplayed(GetPeerReplayPositions(), view.At),
                 Promotion = Promotion.WithoutReservation(),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
 
@@ -171,6 +173,9 @@ public sealed partial record NodeState
                 Divergence = Divergence.WithoutDivergence(),
             };
     }
+
+    private IEnumerable<Lsn> GetPeerReplayPositions() =>
+        Peers.Readings.Values.Select(reading => (reading.Response as PeerResponse.Answered)?.Replayed ?? Lsn.Unknown);
 
     /// <summary>Records which timeline the server writes or streams.</summary>
     private NodeState TrackTimeline(NodeView view)

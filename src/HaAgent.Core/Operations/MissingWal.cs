@@ -15,8 +15,13 @@ namespace HaAgent.Core.Operations;
 /// <remarks>See docs/adr/0039-handover-after-a-crash.md.</remarks>
 internal static class MissingWal
 {
-    /// <summary>A standby that lacks more WAL than this is not sent any.</summary>
-    private static readonly ByteCount MaxTransferSize = ByteCount.FromMebibytes(64);
+    /// <summary>
+    /// How long a release waits for the replay of WAL that was sent, if no standby advances. A poll must fit into this
+    /// time even if one member is unreachable.
+    /// </summary>
+    private static readonly TimeSpan ReplayStallTimeout = Candidates.PollTimeout + TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Returns the WAL of the leader's primary after an unclean stop. Returns null until every process of the server
@@ -77,13 +82,91 @@ internal static class MissingWal
 
     /// <summary>Returns whether the standby lacks WAL, and would receive and replay that WAL if it were sent.</summary>
     public static bool CanReceive(PolledStandby standby, CrashedWal wal) =>
-        !HasAllWal(standby, wal)
-        && standby is { WalKey: not null, Status.ReplayPaused: false }
-        && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
+        !HasAllWal(standby, wal) && standby is { WalKey: not null, Status.ReplayPaused: false };
 
-    /// <summary>Decides to send the missing WAL, once for each stop of the server.</summary>
-    /// <returns>The decision, or null if WAL was already sent or none of the standbys can receive any.</returns>
-    public static Decision? Send(NodeView view, CrashedWal wal, IEnumerable<PolledStandby> standbys, Instant deadline)
+    /// <summary>
+    /// Returns the end of the stopped server's WAL if the requested candidate, or else any candidate, has all of that
+    /// WAL; otherwise unknown.
+    /// </summary>
+    public static Lsn GetConfirmedLsn(NodeView view)
+    {
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return Lsn.Unknown;
+        }
+
+        var requested = (view.State.Operation as Switchover)?.Candidate ?? NodeName.None;
+        var isConfirmed = GetStandbys(view, wal, GetStopTime(view))
+            .Any(standby => (requested.IsNone || standby.Name == requested) && HasAllWal(standby, wal));
+        return isConfirmed ? wal.Final.Lsn : Lsn.Unknown;
+    }
+
+    /// <summary>
+    /// Decides the next step before a release that takes place even if it loses commits. The alternative to the
+    /// transfer is a loss rather than a delay, so the transfer and the replay have no limit while they make progress.
+    /// </summary>
+    /// <returns>The decision, or null if nothing more can be done and the lock may be released.</returns>
+    public static Decision? SendBeforeRelease(NodeView view, ImmutableArray<PeerAddress> peers)
+    {
+        if (view.Directory() is { WalEnd: null, IsCrashedPrimary: true } && IsCurrentPrimary(view))
+        {
+            return new Decision.Wait(ReasonId.SteppingDown);
+        }
+
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return null;
+        }
+
+        var since = GetPollStart(view);
+        if (Candidates.PollIfStale(view, peers, since, ReasonId.WriteFaultPollingCandidates) is { } poll)
+        {
+            return poll;
+        }
+
+        var (server, standbys) = (view.State.Server, GetStandbys(view, wal, since));
+        if (!WasSent(view) || !server.WasWalTransferUnlimited)
+        {
+            return Send(wal, standbys, Instant.Never);
+        }
+
+        // A standby reports the new position only after it has replayed the WAL that was sent.
+        var hasOnlyTransferFailed = server.HasWalTransferFailed && standbys.Length < 2;
+        var hasStalled = view.At >= server.StandbyReplay.AdvancedAt + ReplayStallTimeout;
+        if (GetConfirmedLsn(view).IsKnown || hasOnlyTransferFailed || hasStalled)
+        {
+            return null;
+        }
+
+        return
+            Candidates.AreFresh(view, peers, view.At - ReplayPollInterval) || view.State.Peers.PollingSince is not null
+            ? new Decision.Wait(ReasonId.SteppingDown, view.At + ReplayPollInterval)
+            : new Decision.PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates);
+    }
+
+    /// <summary>Describes the WAL that a release would give up now; null if there is none or it is unknown.</summary>
+    public static string? DescribeLoss(NodeView view)
+    {
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return null;
+        }
+
+        var best = GetStandbys(view, wal, GetStopTime(view)).MaxBy(standby => standby.Status.Position);
+        if (best is null)
+        {
+            return $"the local WAL ends at {wal.Final.Lsn}, and no candidate has reported how much of it has arrived";
+        }
+
+        var (position, missing) = (best.Status.Position, wal.Final.Lsn.AheadOf(best.Status.Position));
+        return HasAllWal(best, wal)
+            ? null
+            : $"the most advanced candidate, {best.Name}, lacks {missing} of WAL, from {position} to {wal.Final.Lsn}";
+    }
+
+    /// <summary>Decides to send the missing WAL.</summary>
+    /// <returns>The decision, or null if none of the standbys can receive any.</returns>
+    public static Decision? Send(CrashedWal wal, IEnumerable<PolledStandby> standbys, Instant deadline)
     {
         ImmutableArray<WalRecipient> recipients =
         [
@@ -91,7 +174,7 @@ internal static class MissingWal
             where CanReceive(standby, wal)
             select new WalRecipient(standby.Address, standby.WalKey!, standby.Status.Position),
         ];
-        if (recipients.IsEmpty || WasSent(view) || view.At >= deadline)
+        if (recipients.IsEmpty)
         {
             return null;
         }

@@ -39,7 +39,7 @@ internal static class StepDownPolicy
             var interval = view.Settings.StepDown.MinInterval;
             var facts = new Facts
             {
-                Text = view.State.WriteHealth.Fault.Describe(),
+                Text = view.State.WriteHealth.Description,
                 OtherText = FormattableString.Invariant($"{interval.TotalSeconds:0} s"),
                 Remaining = last.SeenAt + interval - view.At,
             };
@@ -58,7 +58,7 @@ internal static class StepDownPolicy
     }
 
     public static Reason CreateReason(NodeView view, ReasonId id) =>
-        new(id, new Facts { Text = view.State.WriteHealth.Fault.Describe(), Remaining = GetTimeout(view) });
+        new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = GetTimeout(view) });
 
     /// <summary>Returns whether the last poll shows that a healthy member would win an election.</summary>
     /// <param name="peers">The members that could be elected.</param>

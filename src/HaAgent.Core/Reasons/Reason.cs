@@ -130,6 +130,7 @@ public enum ReasonId
     StartDuringDcsOutage,
     RewindNeeded,
     CheckingDivergence,
+    SkippingIncompleteRecord,
     RewindAwaitsCheckpoint,
     RemoveAfterDivergence,
     RemoveAfterFailedRewind,

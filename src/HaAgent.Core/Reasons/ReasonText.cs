@@ -164,6 +164,8 @@ public static class ReasonText
                 $"the local timeline has diverged from the leader's; waiting to rewind from {facts.Node}",
             (ReasonId.CheckingDivergence, var facts) => $"comparing timelines with {facts.Node}",
             (ReasonId.RewindAwaitsCheckpoint, var facts) => $"Waiting for checkpoint on {facts.Node} before rewind",
+            (ReasonId.SkippingIncompleteRecord, var facts) =>
+                $"restarting PostgreSQL, because it waits for the rest of a WAL record at {facts.LocalLsn} that the leader's timeline lacks",
             (ReasonId.RemoveAfterDivergence, _) => "reinitializing due to diverged timelines",
             (ReasonId.RemoveAfterFailedRewind, _) => "reinitializing because pg_rewind failed",
             (ReasonId.StartingAsPrimary, var facts) => FormattableString.Invariant(

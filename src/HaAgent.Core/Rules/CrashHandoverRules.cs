@@ -31,6 +31,9 @@ internal static class CrashHandoverRules
     /// <summary>How long after the transfer the release waits for a standby with a higher priority.</summary>
     private static readonly TimeSpan PreferredStandbyTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>If every standby lacks more WAL than this, recovery in place is tried first.</summary>
+    private static readonly ByteCount MaxTransferSize = ByteCount.FromMebibytes(64);
+
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -48,6 +51,50 @@ internal static class CrashHandoverRules
         StopSlowRecovery
     );
 
+    /// <summary>Explains why a slow crash recovery is started; null if no handover was to be considered.</summary>
+    public static string? ExplainRecoveryInPlace(NodeView view)
+    {
+        if (view.State.Server.IsStopExpected || MissingWal.GetFinalWal(view) is not { IsRecoverySlow: true } wal)
+        {
+            return null;
+        }
+
+        if (!IsWorthwhile(view, wal))
+        {
+            return view.Settings.IsPrimaryStartTimeoutSet
+                ? "primary_start_timeout is set"
+                : "the server was just promoted, an operation is in progress, or the DCS may have been restored";
+        }
+
+        var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
+        return standbys.IsEmpty
+            ? "no healthy candidate has responded"
+            : string.Join("; ", standbys.Select(standby => $"{standby.Name} {DescribeObstacle(view, wal, standby)}"));
+    }
+
+    private static string DescribeObstacle(NodeView view, CrashedWal wal, PolledStandby standby)
+    {
+        var missing = wal.Final.Lsn.AheadOf(standby.Status.Position);
+        if (missing > MaxTransferSize)
+        {
+            return $"lacks {missing} of WAL, which is too much for a quick transfer";
+        }
+
+        if (!IsSuitable(view, wal, standby))
+        {
+            return "has too much WAL to replay, or no copy of a permanent logical slot";
+        }
+
+        if (MissingWal.HasAllWal(standby, wal))
+        {
+            return "has all WAL, but would not win the election or would have no synchronous standby";
+        }
+
+        return MissingWal.CanReceive(standby, wal)
+            ? $"still lacks {missing} of WAL"
+            : $"lacks {missing} of WAL, and runs Patroni or has paused replay";
+    }
+
     private static Decision? PollAfterCrash(NodeView view)
     {
         if (GetWalToHandOver(view) is not { } wal || MissingWal.WasSent(view) || view.At >= GetDeadline(view, wal))
@@ -60,7 +107,7 @@ internal static class CrashHandoverRules
 
     private static Decision? SendMissingWal(NodeView view)
     {
-        if (GetWalToHandOver(view) is not { } wal)
+        if (GetWalToHandOver(view) is not { } wal || MissingWal.WasSent(view) || view.At >= GetDeadline(view, wal))
         {
             return null;
         }
@@ -71,9 +118,8 @@ internal static class CrashHandoverRules
         return FindSuccessor(view, wal, standbys, mayLackWal: true) is null
             ? null
             : MissingWal.Send(
-                view,
                 wal,
-                standbys.Where(standby => IsSuitable(view, wal, standby)),
+                standbys.Where(standby => IsSuitable(view, wal, standby) && CanReceiveQuickly(standby, wal)),
                 GetDeadline(view, wal)
             );
     }
@@ -182,7 +228,7 @@ internal static class CrashHandoverRules
     {
         var best = standbys
             .Where(standby => IsSuitable(view, wal, standby))
-            .Where(standby => MissingWal.HasAllWal(standby, wal) || (mayLackWal && MissingWal.CanReceive(standby, wal)))
+            .Where(standby => MissingWal.HasAllWal(standby, wal) || (mayLackWal && CanReceiveQuickly(standby, wal)))
             .MaxBy(standby => GetElectionRank(standby, wal));
         if (best is null || !HasVotes(view, best, standbys) || !CanCommitWithoutThisNode(view, best.Name))
         {
@@ -218,6 +264,9 @@ internal static class CrashHandoverRules
         var preferred = FindSuccessor(view, wal, standbys, mayLackWal: true);
         return preferred?.Status.Tags.FailoverPriority > successor.Status.Tags.FailoverPriority;
     }
+
+    private static bool CanReceiveQuickly(PolledStandby standby, CrashedWal wal) =>
+        MissingWal.CanReceive(standby, wal) && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
 
     /// <summary>Returns whether the transfer has succeeded, and time remains to replay the WAL.</summary>
     private static bool MayStillReplay(NodeView view, CrashedWal wal) =>

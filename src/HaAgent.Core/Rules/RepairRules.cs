@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Decisions.Decision;
@@ -67,6 +68,12 @@ internal static class RepairRules
         CompareTimelines,
         Rule.Automatic("W80", "Stop a diverged replica so that it can be rewound or reinitialized.", StopForRepair),
     ];
+
+    public static readonly Rule RestartAtIncompleteRecord = Rule.Automatic(
+        "W85",
+        "Restart a replica that waits for the rest of a WAL record that the leader's timeline lacks.",
+        SkipIncompleteRecord
+    );
 
     /// <summary>
     /// Returns whether the replica must not connect to the leader until their timelines have been compared.
@@ -245,10 +252,36 @@ internal static class RepairRules
         return null;
     }
 
-    private static Decision? StartComparison(NodeView view, Upstream leader)
+    private static Decision? SkipIncompleteRecord(NodeView view)
+    {
+        if (IncompleteRecord.FindAwaited(view) is not { } record || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        if (view.HasDiverged() || view.Postgres.Process is not ServerProcess.Running running)
+        {
+            return null;
+        }
+
+        // The comparison also prepares pg_wal, without which the restarted server would wait for the same record.
+        var last = view.State.Server.LastComparison;
+        if (last is { IsSwitchPrepared: true } && last.At > running.Since)
+        {
+            var reason = new Reason(ReasonId.SkippingIncompleteRecord, new Facts { LocalLsn = record });
+            return new StartJob(new JobSpec.Stop("stopping to skip an incomplete WAL record"), reason);
+        }
+
+        return last is { WasForIncompleteRecord: true } && view.IsBackingOff(last.At)
+            ? null
+            : StartComparison(view, leader, isForIncompleteRecord: true);
+    }
+
+    private static Decision? StartComparison(NodeView view, Upstream leader, bool isForIncompleteRecord = false)
     {
         var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = leader.Name });
-        return JobDecisions.StartRepair(view, new JobSpec.CheckDivergence(leader), reason);
+        var job = new JobSpec.CheckDivergence(leader) { IsForIncompleteRecord = isForIncompleteRecord };
+        return JobDecisions.StartRepair(view, job, reason);
     }
 
     private static bool ShouldRewind(NodeView view) =>

@@ -19,9 +19,6 @@ internal static class StoppedServerRules
     /// </summary>
     private const int CrashLoopThreshold = 2;
 
-    /// <summary>How long an unconditional failover is delayed to send the candidates the WAL that they lack.</summary>
-    private static readonly TimeSpan WalTransferTimeout = TimeSpan.FromSeconds(1);
-
     public static readonly ImmutableArray<Rule> All =
     [
         new(
@@ -31,7 +28,11 @@ internal static class StoppedServerRules
         ),
         new("U20", "During a pause, release the leader lock because PostgreSQL is not running.", ReleaseIfPaused),
         new("U25", "During a pause, leave PostgreSQL stopped.", WaitIfPaused),
-        new("X10", "Release the leader lock if PostgreSQL failed to start.", ReleaseAfterFailedStart),
+        new(
+            "X10",
+            "If PostgreSQL failed to start, send the candidates the WAL that they lack and release the leader lock.",
+            ReleaseAfterFailedStart
+        ),
         PromotionRules.ReleaseAfterFailure,
         .. CrashHandoverRules.ForStoppedServer,
         new(
@@ -86,7 +87,8 @@ internal static class StoppedServerRules
         }
 
         var reason = new Reason(ReasonId.StartFailedAsLeader, new Facts { Text = failure.Detail });
-        return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, reason);
+        return MissingWal.SendBeforeRelease(view, Candidates.GetSwitchoverTargets(view))
+            ?? new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, reason);
     }
 
     private static Decision? FailOverAfterCrash(NodeView view)
@@ -107,11 +109,7 @@ internal static class StoppedServerRules
         }
 
         // This failover takes place even if it loses commits, but try to avoid the loss.
-        if (
-            MissingWal.GetFinalWal(view) is { } wal
-            && MissingWal.Send(view, wal, MissingWal.GetStandbys(view, wal, since), view.At + WalTransferTimeout)
-                is { } send
-        )
+        if (MissingWal.SendBeforeRelease(view, candidates) is { } send)
         {
             return send;
         }

@@ -35,11 +35,6 @@ internal static class WriteFaultRules
     /// <summary>Replaces <see cref="ExitGrace"/> if the processes are probably blocked on the disk.</summary>
     private static readonly TimeSpan ExitGraceOnHungDisk = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time for sending the missing WAL, and then again the time for its replay.</summary>
-    private static readonly TimeSpan WalTransferTimeout = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(50);
-
     public static readonly ImmutableArray<Rule> All =
     [
         new("K10", "Release the leader lock if PostgreSQL was killed but its processes cannot exit.", ReleaseIfKilled),
@@ -156,30 +151,7 @@ internal static class WriteFaultRules
             return poll;
         }
 
-        if (MissingWal.GetFinalWal(view) is not { } wal)
-        {
-            return null;
-        }
-
-        if (!MissingWal.WasSent(view))
-        {
-            return MissingWal.Send(view, wal, MissingWal.GetStandbys(view, wal, since), view.At + WalTransferTimeout);
-        }
-
-        // A standby reports the new position only after it has replayed the WAL that was sent.
-        if (
-            GetConfirmedLsn(view).IsKnown
-            || view.State.Server.HasWalTransferFailed
-            || view.At >= since + WalTransferTimeout
-        )
-        {
-            return null;
-        }
-
-        return
-            Candidates.AreFresh(view, peers, view.At - ReplayPollInterval) || view.State.Peers.PollingSince is not null
-            ? new Wait(ReasonId.SteppingDown, view.At + ReplayPollInterval)
-            : new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates);
+        return MissingWal.SendBeforeRelease(view, peers);
     }
 
     private static Decision? ReleaseAfterStop(NodeView view)
@@ -189,7 +161,7 @@ internal static class WriteFaultRules
             return null;
         }
 
-        var (peers, finalLsn) = (GetCandidates(view), GetConfirmedLsn(view));
+        var (peers, finalLsn) = (GetCandidates(view), MissingWal.GetConfirmedLsn(view));
         var mayRelease = view.State.Operation switch
         {
             // The candidate of a manual failover needs no election.
@@ -223,24 +195,6 @@ internal static class WriteFaultRules
         view.State.Operation is Switchover { IsFailover: true } failover
             ? Candidates.GetFailoverTargets(view, failover.Candidate)
             : Candidates.GetSwitchoverTargets(view);
-
-    /// <summary>
-    /// Returns the end of the stopped server's WAL if the requested candidate, or else any candidate, has all of that
-    /// WAL; otherwise unknown.
-    /// </summary>
-    private static Lsn GetConfirmedLsn(NodeView view)
-    {
-        if (MissingWal.GetFinalWal(view) is not { } wal)
-        {
-            return Lsn.Unknown;
-        }
-
-        var requested = (view.State.Operation as Switchover)?.Candidate ?? NodeName.None;
-        var isConfirmed = MissingWal
-            .GetStandbys(view, wal, MissingWal.GetStopTime(view))
-            .Any(standby => (requested.IsNone || standby.Name == requested) && MissingWal.HasAllWal(standby, wal));
-        return isConfirmed ? wal.Final.Lsn : Lsn.Unknown;
-    }
 
     private static Decision? FenceAfterTimeout(NodeView view)
     {

@@ -425,6 +425,12 @@ public sealed record DivergenceFacts
 
     /// <summary>The end of the local shutdown checkpoint record; may be unknown.</summary>
     public Lsn LocalEndOfCheckpoint { get; init; }
+
+    /// <summary>
+    /// Whether the running standby waits for an incomplete record at the switch point, and <c>pg_wal</c> now has the
+    /// files with which a restart skips that record.
+    /// </summary>
+    public bool IsTimelineSwitchPrepared { get; init; }
 }
 
 public enum RewindOutcome

@@ -228,7 +228,7 @@ public abstract record JobSpec
 
     /// <summary>Sends standbys the WAL that they lack, from the data directory of the stopped primary.</summary>
     /// <param name="Final">The position up to which WAL is sent.</param>
-    /// <param name="Deadline">When to give up.</param>
+    /// <param name="Deadline">When to give up, even if the transfer is making progress.</param>
     public sealed record SendWal(ImmutableArray<WalRecipient> Recipients, WalPosition Final, Instant Deadline) : JobSpec
     {
         public override string Label =>
@@ -238,6 +238,9 @@ public abstract record JobSpec
     /// <summary>Checks whether the local timeline has diverged from the leader's history.</summary>
     public sealed record CheckDivergence(Upstream Leader) : JobSpec
     {
+        /// <summary>Whether the check runs because the standby waits for the rest of an incomplete record.</summary>
+        public bool IsForIncompleteRecord { get; init; }
+
         public override string Label => $"comparing timelines with {Leader.Name}";
     }
 

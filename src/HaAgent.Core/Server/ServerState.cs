@@ -71,10 +71,22 @@ public sealed record ServerState
     /// <summary>Whether the last attempt to send WAL failed for any standby.</summary>
     public bool HasWalTransferFailed { get; private init; }
 
+    /// <summary>Whether the last attempt to send WAL had no deadline.</summary>
+    public bool WasWalTransferUnlimited { get; private init; }
+
+    /// <summary>
+    /// The highest sum of the other members' replay LSNs since the last attempt to send WAL, and when it was reached.
+    /// The sum grows whenever any standby advances.
+    /// </summary>
+    public (UInt128 Sum, Instant AdvancedAt) StandbyReplay { get; private init; }
+
     /// <summary>
     /// Whether the server has crashed as a primary with much WAL to replay, and has not accepted connections since.
     /// </summary>
     public bool NeedsSlowRecovery { get; private init; }
+
+    /// <summary>The last conclusive comparison with the leader's timeline; null if there was none.</summary>
+    public TimelineComparison? LastComparison { get; private init; }
 
     /// <summary>When creating or repairing the data directory last failed.</summary>
     public Instant? RepairFailedAt { get; private init; }
@@ -217,12 +229,20 @@ public sealed record ServerState
 
     internal ServerState WithPromotionCompleted(Instant at) => this with { PromotedAt = at };
 
-    internal ServerState WithWalSent(bool succeeded, Instant at) =>
+    internal ServerState WithWalSent(JobSpec.SendWal job, bool succeeded, Instant at) =>
         this with
         {
             WalSentAt = at,
             HasWalTransferFailed = !succeeded,
+            WasWalTransferUnlimited = job.Deadline == Instant.Never,
+            StandbyReplay = (0, at),
         };
+
+    internal ServerState WithStandbysReplayed(IEnumerable<Lsn> positions, Instant at)
+    {
+        var sum = positions.Aggregate(UInt128.Zero, (total, position) => total + position.Value);
+        return WalSentAt is not null && sum > StandbyReplay.Sum ? this with { StandbyReplay = (sum, at) } : this;
+    }
 
     /// <summary>Records what the stopped server's WAL shows about the next crash recovery.</summary>
     internal ServerState WithCrashedWal(CrashedWal? wal) =>
@@ -285,6 +305,12 @@ public sealed record ServerState
     /// </summary>
     internal ServerState WithLockHeld() => this with { WasFencedDuringDcsOutage = false };
 
+    internal ServerState WithComparison(JobSpec.CheckDivergence job, DivergenceFacts facts, Instant at) =>
+        this with
+        {
+            LastComparison = new(at, job.IsForIncompleteRecord, facts.IsTimelineSwitchPrepared),
+        };
+
     internal ServerState WithRepairFailed(Instant at) => this with { RepairFailedAt = at };
 
     internal ServerState WithReplicaCreationFailed(Instant at, NodeName leader, TimeSpan duration, TimeSpan loopWait) =>
@@ -330,5 +356,10 @@ public enum LocalRole
     Replica,
     Primary,
 }
+
+/// <summary>When the timelines were compared, and what that did for a standby at an incomplete record.</summary>
+/// <param name="WasForIncompleteRecord">See <see cref="JobSpec.CheckDivergence.IsForIncompleteRecord"/>.</param>
+/// <param name="IsSwitchPrepared">See <see cref="DivergenceFacts.IsTimelineSwitchPrepared"/>.</param>
+public sealed record TimelineComparison(Instant At, bool WasForIncompleteRecord, bool IsSwitchPrepared);
 
 public sealed record StartFailure(Instant At, bool AsPrimary, string Detail);

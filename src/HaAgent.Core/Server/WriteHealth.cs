@@ -33,6 +33,9 @@ public sealed record WriteHealth
         }
     }
 
+    /// <summary>Describes <see cref="Fault"/> for the operator, without a final period.</summary>
+    public string Description => Fault.Describe(_last.Directory ?? "the data directory or of pg_wal");
+
     public bool HasFault => Fault != WriteFault.None;
 
     /// <summary>How long the probe has been failing; zero if the last round succeeded.</summary>

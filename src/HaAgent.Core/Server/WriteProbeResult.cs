@@ -6,14 +6,18 @@ namespace HaAgent.Core.Server;
 /// <remarks>
 /// A part is <see cref="WriteFault.None"/> if its check succeeded, is slow but makes progress, or is inconclusive.
 /// </remarks>
-public readonly record struct WriteProbeResult(WriteFault Disk, WriteFault Server);
+public readonly record struct WriteProbeResult(WriteFault Disk, WriteFault Server)
+{
+    /// <summary>The directory on whose disk <see cref="Disk"/> was found; null if there is no such fault.</summary>
+    public string? Directory { get; init; }
+}
 
 /// <summary>A reason why a server cannot take writes although its agent is healthy.</summary>
 public enum WriteFault
 {
     None,
 
-    /// <summary>A write failed because there is no free space or the quota is exhausted.</summary>
+    /// <summary>There is no space for a write or for the next WAL segment, or the quota is exhausted.</summary>
     DiskFull,
 
     /// <summary>A write failed with an I/O error, or because the file system is read-only.</summary>
@@ -37,12 +41,12 @@ public static class WriteFaultExtensions
         fault is WriteFault.DiskHung or WriteFault.NoResponse or WriteFault.WalStalled;
 
     /// <summary>Returns a sentence for the operator, without a final period.</summary>
-    public static string Describe(this WriteFault fault) =>
+    public static string Describe(this WriteFault fault, string directory) =>
         fault switch
         {
-            WriteFault.DiskFull => "the disk of the data directory or of pg_wal is full",
-            WriteFault.DiskFailed => "the disk of the data directory or of pg_wal is read-only or reports I/O errors",
-            WriteFault.DiskHung => "the disk of the data directory or of pg_wal does not complete writes",
+            WriteFault.DiskFull => $"the disk of {directory} is full",
+            WriteFault.DiskFailed => $"the disk of {directory} is read-only or reports I/O errors",
+            WriteFault.DiskHung => $"the disk of {directory} does not complete writes",
             WriteFault.NoResponse => "PostgreSQL does not respond to new connections",
             WriteFault.WalStalled => "PostgreSQL flushes no WAL although transactions are waiting",
             _ => "the write probe succeeds",

@@ -1,5 +1,6 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Status;
@@ -94,7 +95,8 @@ public static class PublishedState
             return PostgresState.Diverged;
         }
 
-        return view.IsReplica() && MayHaveUnreplicatedRows(view) ? PostgresState.Starting : PostgresState.Running;
+        var hasNotRejoined = MayHaveUnreplicatedRows(view) || IncompleteRecord.FindAwaited(view) is not null;
+        return view.IsReplica() && hasNotRejoined ? PostgresState.Starting : PostgresState.Running;
     }
 
     /// <summary>

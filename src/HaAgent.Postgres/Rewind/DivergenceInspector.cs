@@ -165,16 +165,22 @@ internal sealed class DivergenceInspector(ServerContext context)
             "pg_wal/" + TimelineHistory.GetFileName(timeline)
         );
         facts = facts with { LeaderHistory = TimelineHistory.Parse(Encoding.UTF8.GetString((byte[])history[0][0]!)) };
-        return facts with
+        return await CompareWalAsync(facts, session);
+    }
+
+    private async Task<DivergenceFacts> CompareWalAsync(DivergenceFacts facts, SqlSession session)
+    {
+        facts = facts with
         {
             IsSameTimeline = await TimelineComparer.IsSameTimelineAsync(
                 context.DataDirectory,
                 session,
-                local.Local.Timeline,
-                timeline,
+                facts.Local.Timeline,
+                facts.LeaderTimeline,
                 facts.LeaderHistory,
-                local.Local.Lsn
+                facts.Local.Lsn
             ),
         };
+        return facts with { IsTimelineSwitchPrepared = await TimelineSwitch.PrepareAsync(context, session, facts) };
     }
 }

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using HaAgent.Core.Server;
 using HaAgent.Linux;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Runtime;
 
@@ -20,6 +21,9 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
     /// </summary>
     private const int AllocatedBytes = 1024 * 1024;
 
+    /// <summary>The largest value of <c>wal_segment_size</c>.</summary>
+    private const long MaxSegmentBytes = 1 << 30;
+
     private const int WrittenBytes = 4096;
     private const int OwnerReadWrite = 0b110_000_000;
 
@@ -28,9 +32,17 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
 
     private readonly DiskThread _thread = new(clock);
     private volatile string? _deviceStatistics;
+    private volatile string? _lastDirectory;
+
+    /// <summary>The directory that is being checked, or that was checked last.</summary>
+    public string? LastDirectory => _lastDirectory;
 
     /// <summary>Starts a check, which has no timeout.</summary>
-    public Task<WriteFault> CheckAsync() => _thread.RunAsync(Check, Timeout.InfiniteTimeSpan);
+    /// <param name="systemIdentifier">
+    /// If not null, the disk also counts as full if this cluster's WAL cannot continue in another segment.
+    /// </param>
+    public Task<WriteFault> CheckAsync(string? systemIdentifier) =>
+        _thread.RunAsync(() => Check(systemIdentifier), Timeout.InfiniteTimeSpan);
 
     /// <summary>
     /// Returns how many writes of any process the block device under test has completed. Returns null if the file
@@ -57,7 +69,7 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
 
     public void Dispose() => _thread.Dispose();
 
-    private WriteFault Check()
+    private WriteFault Check(string? systemIdentifier)
     {
         var dataDevice = UnixFileSystem.GetIdentity(dataDirectory).Device;
         if (Check(dataDirectory, dataDevice) is var fault and not WriteFault.None)
@@ -67,11 +79,38 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
 
         var walDirectory = Path.Combine(dataDirectory, "pg_wal");
         var walDevice = UnixFileSystem.GetIdentity(walDirectory).Device;
-        return walDevice == dataDevice ? WriteFault.None : Check(walDirectory, walDevice);
+        if (walDevice != dataDevice && Check(walDirectory, walDevice) is var walFault and not WriteFault.None)
+        {
+            return walFault;
+        }
+
+        _lastDirectory = walDirectory;
+        return systemIdentifier is not null && LacksNextSegment(walDirectory, systemIdentifier)
+            ? WriteFault.DiskFull
+            : WriteFault.None;
+    }
+
+    /// <summary>Returns whether there is neither a recycled segment nor the space for a new one.</summary>
+    /// <remarks>A trial allocation could take the space just when PostgreSQL needs it.</remarks>
+    private static bool LacksNextSegment(string walDirectory, string systemIdentifier)
+    {
+        try
+        {
+            var free = new DriveInfo(UnixFileSystem.GetRealPath(walDirectory) ?? walDirectory).AvailableFreeSpace;
+            return free < MaxSegmentBytes
+                && WalPageReader.FindLast(walDirectory, systemIdentifier) is { } last
+                && free < last.Size
+                && !File.Exists(last.GetSegmentPath(last.Start + last.Size));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     private WriteFault Check(string directory, ulong device)
     {
+        _lastDirectory = directory;
         _deviceStatistics = string.Create(
             CultureInfo.InvariantCulture,
             $"/sys/dev/block/{(uint)device}:{device >> 32}/stat"

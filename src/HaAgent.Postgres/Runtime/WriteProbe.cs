@@ -30,7 +30,10 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
         // While the probe's own write is pending, the disk explains why no WAL is flushed.
         var isExplainedByDisk = server == WriteFault.WalStalled && _diskCheck is not null;
-        return new WriteProbeResult(disk, isExplainedByDisk ? WriteFault.None : server);
+        return new WriteProbeResult(disk, isExplainedByDisk ? WriteFault.None : server)
+        {
+            Directory = disk == WriteFault.None ? null : _disk.LastDirectory,
+        };
     }
 
     public void Dispose()
@@ -42,7 +45,11 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private async Task<WriteFault> CheckDiskAsync(Instant deadline)
     {
         var deviceWrites = _disk.CountDeviceWrites();
-        var check = _diskCheck ??= _disk.CheckAsync();
+
+        // A running primary is exempt: it works until its last segment is full, and a checkpoint may recycle one first.
+        var needsNextSegment = context.Readings.Latest is { IsRunning: false } or { InRecovery: true };
+        var systemIdentifier = (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        var check = _diskCheck ??= _disk.CheckAsync(needsNextSegment ? systemIdentifier : null);
         await TaskWait.WaitForAnyAsync(context.Clock, deadline - context.Now, CancellationToken.None, check);
         if (check.IsCompleted)
         {

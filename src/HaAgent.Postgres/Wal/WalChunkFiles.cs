@@ -58,7 +58,7 @@ internal static class WalChunkFiles
         var path = wal.GetSegmentPath(first);
         if (!File.Exists(path))
         {
-            CreateSegment(wal, path, AtomicFile.GetDefaultMode(path, dataDirectory));
+            CreateSegment(wal, path, AtomicFile.GetDefaultMode(path, dataDirectory), content: []);
         }
 
         using var segment = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
@@ -98,8 +98,8 @@ internal static class WalChunkFiles
             ?? throw new IOException($"the WAL before {new Lsn(lsn)} is missing");
     }
 
-    /// <summary>Creates an empty segment. PostgreSQL must never see a segment that is too short.</summary>
-    private static void CreateSegment(WalPageReader wal, string path, UnixFileMode mode)
+    /// <summary>Creates a segment, padded with zeros. PostgreSQL must never see a segment that is too short.</summary>
+    public static void CreateSegment(WalPageReader wal, string path, UnixFileMode mode, ReadOnlySpan<byte> content)
     {
         var temporary = Path.Combine(wal.WalDirectory, TemporaryName);
         var options = new FileStreamOptions
@@ -113,6 +113,7 @@ internal static class WalChunkFiles
         {
             using (var file = new FileStream(temporary, options))
             {
+                file.Write(content);
                 file.SetLength(wal.Size);
                 file.Flush(flushToDisk: true);
             }

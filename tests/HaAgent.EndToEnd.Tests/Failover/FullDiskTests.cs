@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
@@ -49,6 +50,49 @@ public class FullDiskTests : ClusterTestBase
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    public async Task KeepsCommitsAndRejoinsIdleLeader_WhenDiskFillsWhileReplicaIsFarBehind()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 2,
+                VolumeMebibytes = 400,
+                UseWitness = false,
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["use_pg_rewind"] = false } },
+            }
+        );
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        var walSender = leader
+            .GetPostgresProcesses()
+            .Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
+        LinuxProcesses.Send(walSender.Pid, Signal.Stop);
+        const string Write5Megabytes = "SELECT pg_logical_emit_message(true, 'load', repeat('x', 5000000))";
+        for (var i = 0; i < 16; i++)
+        {
+            await leader.QueryAsync(Write5Megabytes);
+        }
+
+        await leader.QueryAsync("CREATE TABLE last_commit AS SELECT 42 AS answer");
+
+        // PostgreSQL panics in the middle of a record, at the end of the last segment.
+        Cluster.GetVolume(leader).Fill();
+        await Assert.ThrowsAnyAsync<NpgsqlException>(async () =>
+        {
+            while (true)
+            {
+                await leader.QueryAsync(Write5Megabytes);
+            }
+        });
+
+        await Cluster.WaitForLeaderAsync(replica, LongTimeout);
+        Assert.Equal("42", await replica.QueryAsync("SELECT answer FROM last_commit"));
+        Cluster.GetVolume(leader).Free();
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+        await TestCluster.WaitUntilCaughtUpAsync(replica, [leader], LongTimeout);
     }
 
     [Fact]

@@ -116,7 +116,7 @@ public class HungPrimaryTests : ClusterTestBase
         await WaitForFaultAsync(leader, "disk_full");
         await WaitForListedProblemAsync(
             leader,
-            "the disk of the data directory or of pg_wal is full; there is no failover, because no healthy member"
+            $"the disk of {leader.DataDirectory} is full; there is no failover, because no healthy member"
         );
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/read-only"));
         Assert.Equal(postmaster, leader.FindPostmasterPid());
@@ -126,6 +126,26 @@ public class HungPrimaryTests : ClusterTestBase
         Cluster.GetVolume(leader).Free();
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    public async Task ReportsFullDiskOnReplicaOnly_WhenNoWalSegmentFits()
+    {
+        var leader = await StartAsync(CreateOptions(TimeoutSeconds) with { VolumeMebibytes = 300 });
+        var replica = Cluster.Nodes.Single(node => node != leader);
+
+        // Neither server has written enough to have recycled segments.
+        foreach (var node in Cluster.Nodes)
+        {
+            var reserve = Path.Combine(node.DataDirectory, "reserve");
+            await File.WriteAllBytesAsync(reserve, new byte[7 << 20], TestContext.Current.CancellationToken);
+            Cluster.GetVolume(node).Fill();
+            File.Delete(reserve);
+        }
+
+        await WaitForFaultAsync(replica, "disk_full");
+        await WaitForListedProblemAsync(replica, $"the disk of {replica.DataDirectory}/pg_wal is full");
+        Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
     }
 
     [Fact]

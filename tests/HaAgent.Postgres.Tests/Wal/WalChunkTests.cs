@@ -1,6 +1,7 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Postgres.Wal;
 using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Wal;
@@ -80,6 +81,59 @@ public sealed class WalChunkTests
         );
         Assert.Contains(archive.GetFiles(), file => file.Name == segment);
     }
+
+    [Fact]
+    public async Task FormerPrimaryFollowsIdleLeader_WhenItsWalEndsWithIncompleteRecordAtSegmentBoundary()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await a.QueryAsync("CREATE TABLE last_commit AS SELECT 42 AS answer");
+        await b.StopAsync();
+        await b.StartAsync(asPrimary: false);
+        await a.QueryAsync("SELECT pg_logical_emit_message(true, 'p', repeat('x', 20000000))::text");
+        var lastSegment = await a.QueryAsync("SELECT pg_walfile_name(pg_current_wal_lsn())");
+        a.Server.Kill();
+        await WaitForCrashedWalAsync(a);
+
+        // A full disk leaves the same files: the segment for the rest of the message could not be created.
+        var walDirectory = Path.Combine(a.Options.DataDirectory, "pg_wal");
+        File.Delete(Path.Combine(walDirectory, lastSegment!));
+        var wal = WalPageReader.FindLast(walDirectory, await ReadSystemIdentifierAsync(b))!;
+        var final = CrashedWalReader.Read(a.Options.DataDirectory, await ReadSystemIdentifierAsync(b), default)!.Final;
+        for (var position = (await b.ProbeAsync()).Replayed; position < final.Lsn; )
+        {
+            var chunk = await ReadAsync(a, position, final);
+            TestServer.AssertSucceeded(await b.Server.AppendWalAsync(chunk, TestServer.Cancellation));
+            position = chunk.End;
+        }
+
+        await DivergenceSetup.PromoteAsync(b);
+        await b.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("a")], TestServer.Cancellation);
+        await a.StartAsync(asPrimary: false, b.Upstream);
+        await Eventually.HoldsAsync(
+            "the former primary waits for the next segment",
+            TestServer.WaitTimeout,
+            async () => (await a.ProbeAsync()).Received.Value == wal.Start + wal.Size,
+            TestServer.Cancellation
+        );
+        Assert.Equal(final.Lsn, (await a.ProbeAsync()).Replayed);
+
+        var facts = await a.Server.CollectDivergenceFactsAsync(b.Upstream, TestServer.Cancellation);
+        Assert.True(facts.IsTimelineSwitchPrepared, $"{facts}\n{a.Log}");
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: false, b.Upstream);
+
+        await Eventually.HoldsAsync(
+            "the former primary replays the new timeline",
+            TestServer.WaitTimeout,
+            async () => await a.ProbeAsync() is { IsStreaming: true } sql && sql.Replayed > final.Lsn,
+            TestServer.Cancellation
+        );
+        Assert.Equal("42", await a.QueryAsync("SELECT answer FROM last_commit"));
+    }
+
+    private static async Task<string> ReadSystemIdentifierAsync(TestServer server) =>
+        (await server.QueryAsync("SELECT system_identifier::text FROM pg_control_system()"))!;
 
     private static Task<CrashedWal> WaitForCrashedWalAsync(TestServer server) =>
         Eventually.FindAsync(

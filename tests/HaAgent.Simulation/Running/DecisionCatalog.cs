@@ -245,7 +245,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
         .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),
-        .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind),
+        .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind, SkippingIncompleteRecord),
         // More decisions of the write gate. Histories may reach them, but are not required to.
         .. Kinds<Decision.Fence>(DataBehind),
         .. Kinds<Decision.ReleaseLock>(

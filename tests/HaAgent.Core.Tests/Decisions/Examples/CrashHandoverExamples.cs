@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -172,7 +173,102 @@ internal static class CrashHandoverExamples
                     }
                 )
         ),
+        Expect<Decision.PollPeers>(
+            ReasonId.WriteFaultPollingCandidates,
+            "The start after a crash has failed",
+            Crashed().AfterFailedStart()
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "The start has failed, and the candidates lack much WAL",
+            FarBehind().AfterFailedStart()
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "The start has failed after a transfer that ran out of time",
+            FarBehind()
+                .AfterJob(new JobSpec.SendWal([], default, Given.Now), new JobResult.Failed("timed out"), Given.Now)
+                .AfterFailedStart()
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "primary_start_timeout is 0, and the candidates lack much WAL",
+            FarBehind().WithStartTimeout(0)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.SteppingDown,
+            "The start has failed, and the candidates are replaying the WAL that was sent",
+            FarBehind().AfterFailedStart().AfterTransfer(new JobResult.Done(), Given.Now)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.SteppingDown,
+            "The start has failed, and a candidate still advances a minute after the transfer",
+            SentLongAgo().With(view => view with { State = view.State.Apply(new Observed(view)) })
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.StartFailedAsLeader,
+            "The start has failed, and no candidate replays the WAL that was sent",
+            SentLongAgo()
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.StartFailedAsLeader,
+            "The start has failed, and the candidates have all WAL",
+            Covered().AfterFailedStart()
+        ),
+        Expect<JobSpec.CheckDivergence>(
+            ReasonId.CheckingDivergence,
+            "The replica waits for an incomplete record at the switch point",
+            AwaitingIncompleteRecord()
+        ),
+        Expect<JobSpec.CheckDivergence>(
+            ReasonId.CheckingDivergence,
+            "The replica has reached an incomplete record just after a comparison",
+            AwaitingIncompleteRecord().AfterComparison(isSwitchPrepared: false, isForRecord: false)
+        ),
+        Expect<JobSpec.Stop>(
+            ReasonId.SkippingIncompleteRecord,
+            "The comparison has prepared the switch past an incomplete record",
+            AwaitingIncompleteRecord().AfterComparison(isSwitchPrepared: true)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The comparison has just failed to prepare the switch past an incomplete record",
+            AwaitingIncompleteRecord().AfterComparison(isSwitchPrepared: false)
+        ),
     ];
+
+    internal static Given AwaitingIncompleteRecord() =>
+        Given
+            .Replica("b")
+            .Running(inRecovery: true, Final - 8)
+            .WithCluster(c => c with { History = [new(new(1), new(Final - 8), "", null, null)] })
+            .With(view =>
+                view with
+                {
+                    Postgres = view.Postgres with
+                    {
+                        Sql = (SqlReading.Answered)view.Postgres.Sql with
+                        {
+                            Received = new(Final),
+                            ReplicationState = ReplicationState.None,
+                        },
+                    },
+                }
+            );
+
+    private static Given AfterComparison(this Given given, bool isSwitchPrepared, bool isForRecord = true)
+    {
+        var facts = new DivergenceFacts
+        {
+            Local = new(new(1), new(Final - 8)),
+            LocalInRecovery = true,
+            LeaderTimeline = new(2),
+            LeaderHistory = [new(new(1), new(Final - 8), "", null, null)],
+            IsTimelineSwitchPrepared = isSwitchPrepared,
+        };
+        var job = new JobSpec.CheckDivergence(new(new("a"), "")) { IsForIncompleteRecord = isForRecord };
+        return given.AfterJob(job, new JobResult.DivergenceChecked(facts), Given.Now);
+    }
 
     private static RuleExample InPlace(string situation, Given given) =>
         Expect<JobSpec.StartPrimary>(ReasonId.RestartAfterCrash, situation, given);
@@ -199,7 +295,23 @@ internal static class CrashHandoverExamples
             .StoppedAgo(TimeSpan.FromMilliseconds(100))
             .WithMembers(member => member with { WalKey = "key" });
 
-    private static Given Covered() => Crashed().WithStandby("b", Final).WithStandby("c", Final);
+    internal static Given FarBehind() =>
+        Crashed().WithStandby("b", Final - (130 * Mebibyte)).WithStandby("c", Final - (140 * Mebibyte));
+
+    private static Given SentLongAgo() =>
+        FarBehind()
+            .StoppedAgo(TimeSpan.FromMinutes(2))
+            .AfterFailedStart()
+            .AfterJob(
+                new JobSpec.SendWal([], default, Instant.Never),
+                new JobResult.Done(),
+                Given.Now - TimeSpan.FromMinutes(1)
+            );
+
+    private static Given AfterFailedStart(this Given given) =>
+        given.WithState(s => s.With(new() { LastStartFailure = new(Given.Now, true, "no space left") }));
+
+    internal static Given Covered() => Crashed().WithStandby("b", Final).WithStandby("c", Final);
 
     private static Given Behind() => Crashed().WithStandby("b", Final - 8).WithStandby("c", Final - Mebibyte);
 
@@ -233,7 +345,7 @@ internal static class CrashHandoverExamples
             Replayed = new(Final - (400 * Mebibyte)),
         };
 
-    private static Node.NodeView ReplayFarBehind(Node.NodeView view) =>
+    private static NodeView ReplayFarBehind(NodeView view) =>
         view with
         {
             Postgres = view.Postgres with

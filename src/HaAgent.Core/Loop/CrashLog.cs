@@ -1,0 +1,40 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Rules;
+using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>Logs why a crashed primary recovers in place, and which WAL a release of its lock gives up.</summary>
+internal static partial class CrashLog
+{
+    public static void Write(ILogger logger, NodeView view, Decision decision)
+    {
+        switch (decision)
+        {
+            case Decision.StartJob { Job: JobSpec.StartPrimary }
+                when CrashHandoverRules.ExplainRecoveryInPlace(view) is { } cause:
+                LogNoHandover(logger, cause);
+                break;
+            case Decision.ReleaseLock when MissingWal.DescribeLoss(view) is { } loss:
+                LogLoss(logger, loss);
+                break;
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 2810,
+        Level = LogLevel.Information,
+        Message = "Crash recovery runs in place, without a handover: {Cause}"
+    )]
+    private static partial void LogNoHandover(ILogger logger, string cause);
+
+    [LoggerMessage(
+        EventId = 2811,
+        Level = LogLevel.Warning,
+        Message = "Commits may be lost if another member is promoted: {Loss}"
+    )]
+    private static partial void LogLoss(ILogger logger, string loss);
+}
