@@ -13,23 +13,22 @@ namespace HaAgent.Postgres.Tests.Sql;
 public class SessionSettingsTests
 {
     /// <summary>Each default breaks a session of the agent or of a tool, unless that session overrides it.</summary>
-    private static readonly (string Name, string Value, int SinceMajor)[] HostileDefaults =
+    private static readonly (string Name, string Value)[] HostileDefaults =
     [
-        ("default_transaction_read_only", "on", 13),
-        ("default_transaction_isolation", "serializable", 13),
-        ("statement_timeout", "1", 13),
-        ("lock_timeout", "1", 13),
-        ("idle_in_transaction_session_timeout", "1", 13),
-        ("idle_session_timeout", "1", 14),
-        ("search_path", "nowhere", 13),
-        ("exit_on_error", "on", 13),
-        ("temp_file_limit", "0", 13),
-        ("work_mem", "64kB", 13),
-        ("client_encoding", "SJIS", 13),
-        ("standard_conforming_strings", "off", 13),
-        ("bytea_output", "escape", 13),
-        ("extra_float_digits", "-15", 13),
-        ("DateStyle", "German", 13),
+        ("default_transaction_read_only", "on"),
+        ("default_transaction_isolation", "serializable"),
+        ("statement_timeout", "1"),
+        ("lock_timeout", "1"),
+        ("idle_in_transaction_session_timeout", "1"),
+        ("search_path", "nowhere"),
+        ("exit_on_error", "on"),
+        ("temp_file_limit", "0"),
+        ("work_mem", "64kB"),
+        ("client_encoding", "SJIS"),
+        ("standard_conforming_strings", "off"),
+        ("bytea_output", "escape"),
+        ("extra_float_digits", "-15"),
+        ("DateStyle", "German"),
     ];
 
     [Theory]
@@ -50,12 +49,11 @@ public class SessionSettingsTests
                 "ALTER ROLE postgres SET role = powerless",
                 "ALTER ROLE postgres SET session_preload_libraries = missing",
                 "ALTER ROLE postgres SET synchronous_commit = remote_write",
-                // As server-wide values, the next two would break streaming replication and the login itself.
+                // As server-wide values, the next three would break streaming replication and the login itself.
                 "ALTER ROLE ALL SET local_preload_libraries = missing",
+                PostgresInstallation.Major >= 14 ? "ALTER ROLE ALL SET idle_session_timeout = 1" : "SELECT",
                 PostgresInstallation.Major >= 17 ? "ALTER ROLE ALL SET transaction_timeout = 1" : "SELECT",
-                .. HostileDefaults
-                    .Where(setting => setting.SinceMajor <= PostgresInstallation.Major)
-                    .Select(setting => $"ALTER {scope} SET {setting.Name} = '{setting.Value}'"),
+                .. HostileDefaults.Select(setting => $"ALTER {scope} SET {setting.Name} = '{setting.Value}'"),
                 "SELECT pg_reload_conf()",
             ]
         );
