@@ -55,7 +55,7 @@ internal sealed partial class WriteProber(IPostgresServer postgres, Func<NodeVie
             return WriteHealth.RoundTime;
         }
 
-        var timeout = view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
+        var timeout = view.Settings.UnwritableTimeout;
         var (interval, maximum) = isLeader ? (timeout / 10, MaxLeaderInterval) : (timeout / 4, MaxReplicaInterval);
         return TimeSpan.FromTicks(Math.Clamp(interval.Ticks, WriteHealth.RoundTime.Ticks, maximum.Ticks));
     }

@@ -23,7 +23,7 @@ internal static class IncompleteRecord
         }
 
         var endsAtSegmentBoundary = sql.Received > sql.Replayed && sql.Received.Value % MinSegmentSize == 0;
-        if (!endsAtSegmentBoundary || !view.HasOtherLeader() || !view.IsLeaderRunningPrimary())
+        if (!endsAtSegmentBoundary || !view.IsLeaderRunningPrimary())
         {
             return null;
         }

@@ -18,7 +18,7 @@ internal static class PromotionDeadline
     public static TimeSpan? GetExcessiveStall(NodeView view)
     {
         var progress = view.State.PromotionProgress;
-        var configured = view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
+        var configured = view.Settings.UnwritableTimeout;
         var timeout = configured > MinTimeout ? configured : MinTimeout;
         var stall = view.At - progress.ProgressAt;
         return view.Settings.StepDown.IsEnabled && stall >= timeout * Math.Max(1, progress.FailureCount) ? stall : null;
@@ -43,7 +43,7 @@ internal static class PromotionDeadline
         }
 
         var stall = view.At - view.Postgres.Startup?.AdvancedAt;
-        return stall >= view.Settings.StepDown.GetTimeout(view.Settings.Ttl) ? stall : null;
+        return stall >= view.Settings.UnwritableTimeout ? stall : null;
     }
 
     /// <summary>Describes why the promotion is delayed, without a final period; null if it is not delayed.</summary>

@@ -48,7 +48,7 @@ internal static class StepDownPolicy
 
         var peers = Candidates.GetSwitchoverTargets(view);
         var wasPolled = peers.All(peer =>
-            view.At < Candidates.GetReading(view, peer.Name)?.PolledAt + GetTimeout(view)
+            view.At < Candidates.GetReading(view, peer.Name)?.PolledAt + view.Settings.UnwritableTimeout
         );
         var lacksSuccessor = wasPolled && !HasSuccessor(view, peers);
         return CreateReason(
@@ -58,7 +58,7 @@ internal static class StepDownPolicy
     }
 
     public static Reason CreateReason(NodeView view, ReasonId id) =>
-        new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = GetTimeout(view) });
+        new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = view.Settings.UnwritableTimeout });
 
     /// <summary>Returns whether the last poll shows that a healthy member would win an election.</summary>
     /// <param name="peers">The members that could be elected.</param>
@@ -75,18 +75,9 @@ internal static class StepDownPolicy
         var highest = responses.Values.Aggregate(Lsn.Unknown, (left, right) => Lsn.Max(left, right));
         return Candidates
                 .GetPeersAbleToTakeOver(view, peers, Lsn.Unknown)
-                .Any(name => responses.GetValueOrDefault(name) == highest) && HasQuorum(view, responses.Keys);
+                .Any(name => responses.GetValueOrDefault(name) == highest)
+            && SyncElection.HasQuorumAmong(view, responses.Keys);
     }
-
-    /// <summary>
-    /// Returns whether enough synchronous standbys respond for one member to be elected without this node's vote.
-    /// </summary>
-    private static bool HasQuorum(NodeView view, IEnumerable<NodeName> responding) =>
-        !SyncElection.IsSyncKeyBinding(view)
-        || view.Cluster is not { Sync: var sync }
-        || responding.Count(name => sync.Lists(name)) > sync.Quorum;
-
-    private static TimeSpan GetTimeout(NodeView view) => view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
 
     /// <summary>Returns why the fault does not cause a failover yet, whether or not there is a successor.</summary>
     private static ReasonId? FindDelay(NodeView view)
@@ -109,6 +100,8 @@ internal static class StepDownPolicy
         // Do not wait if the server is already stopped and its start would hang.
         var health = view.State.WriteHealth;
         var cannotStart = health.Fault == WriteFault.DiskHung && view.IsStoppedAndIdle();
-        return cannotStart || health.FailingFor >= GetTimeout(view) ? null : ReasonId.WriteFaultAwaitsTimeout;
+        return cannotStart || health.FailingFor >= view.Settings.UnwritableTimeout
+            ? null
+            : ReasonId.WriteFaultAwaitsTimeout;
     }
 }

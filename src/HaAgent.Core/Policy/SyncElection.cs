@@ -43,6 +43,15 @@ internal static class SyncElection
         IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
 
     /// <summary>
+    /// Returns whether the given members include enough synchronous standbys to elect one of them without the vote of
+    /// the current leader.
+    /// </summary>
+    public static bool HasQuorumAmong(NodeView view, IEnumerable<NodeName> members) =>
+        !IsSyncKeyBinding(view)
+        || view.Cluster is not { Sync: var sync }
+        || members.Count(name => sync.Lists(name)) > sync.Quorum;
+
+    /// <summary>
     /// Returns whether <c>maximum_lag_on_failover</c> is irrelevant for a candidate, because <c>/sync</c> already
     /// ensures that the candidate can be elected only with every acknowledged commit.
     /// </summary>

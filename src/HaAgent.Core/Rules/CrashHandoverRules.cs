@@ -287,16 +287,9 @@ internal static class CrashHandoverRules
     /// Returns whether the successor can be elected in quorum mode. The final LSN replaces the votes of other standbys,
     /// but only for a HaAgent member, and only if this node wrote <c>/sync</c>.
     /// </summary>
-    private static bool HasVotes(NodeView view, PolledStandby successor, ImmutableArray<PolledStandby> standbys)
-    {
-        if (!SyncElection.IsSyncKeyBinding(view) || view.Cluster?.Sync is not { } sync)
-        {
-            return true;
-        }
-
-        return (successor.WalKey is not null && sync.Leader == view.Self)
-            || standbys.Count(standby => sync.Lists(standby.Name)) > sync.Quorum;
-    }
+    private static bool HasVotes(NodeView view, PolledStandby successor, ImmutableArray<PolledStandby> standbys) =>
+        (successor.WalKey is not null && view.Cluster?.Sync.Leader == view.Self)
+        || SyncElection.HasQuorumAmong(view, standbys.Select(standby => standby.Name));
 
     /// <summary>
     /// Returns whether the successor could acknowledge commits before the local server has recovered. In strict mode,

@@ -126,7 +126,7 @@ internal static class WriteFaultRules
         var isOverdue =
             job.Spec is JobSpec.StopForHandover { IsManualFailover: true }
             || health.FailingFor >= HungShutdownTimeout
-            || health.FailingFor >= view.Settings.StepDown.GetTimeout(view.Settings.Ttl);
+            || health.FailingFor >= view.Settings.UnwritableTimeout;
         var wasJustKilled = view.At < health.KilledAt + KillInterval;
         return isOverdue && !wasJustKilled
             ? new KillServer(StepDownPolicy.CreateReason(view, ReasonId.ShutdownHangs))

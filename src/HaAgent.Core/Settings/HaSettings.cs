@@ -50,6 +50,9 @@ public sealed record HaSettings
 
     public StepDownSettings StepDown { get; init; } = StepDownSettings.Default;
 
+    /// <summary>The <c>haagent.unwritable_timeout</c> that applies with this <c>ttl</c>.</summary>
+    public TimeSpan UnwritableTimeout => StepDown.GetTimeout(Ttl);
+
     /// <summary>Whether the dynamic configuration contains any setting other than <c>pause</c>.</summary>
     public bool HasSettingsBesidesPause { get; init; }
 

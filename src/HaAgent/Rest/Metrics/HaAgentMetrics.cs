@@ -45,10 +45,10 @@ internal static class HaAgentMetrics
             Format(GetWatchdogState(status?.Guard)),
             "Values: 0=not active, 1=active, 2=required and not usable"
         );
-        metrics.WriteGauge(
+        metrics.WriteFlag(
             "haagent_startup_stalled",
             "Value is 1 while PostgreSQL is starting but makes no progress, for example because WAL is missing.",
-            Format(status?.IsStartupStalled == true ? 1 : 0)
+            status?.IsStartupStalled == true
         );
         metrics.WriteGauge(
             "haagent_commits_delayed",

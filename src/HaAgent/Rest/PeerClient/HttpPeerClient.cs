@@ -162,7 +162,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
     public async Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
     {
-        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        if (ParseApiUrl(peer) is not { } url)
         {
             return $"its address cannot be used: {peer.ApiUrl}";
         }
@@ -210,6 +210,10 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private static bool IsRequestFailure(Exception e) =>
         e is HttpRequestException or SocketException or IOException or OperationCanceledException;
 
+    /// <summary>Returns the member's REST API URL, or null if it is not an absolute HTTP or HTTPS URL.</summary>
+    private static Uri? ParseApiUrl(PeerAddress peer) =>
+        Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
+
     private static string DescribeFailure(Exception e) =>
         e is OperationCanceledException ? "no response in time" : PeerTlsException.Find(e)?.Message ?? e.Message;
 
@@ -219,7 +223,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         CancellationToken cancellationToken
     )
     {
-        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        if (ParseApiUrl(peer) is not { } url)
         {
             return new FailsafeResponse(peer.Name, PromisedFor: null, $"its address cannot be used: {peer.ApiUrl}");
         }
@@ -244,7 +248,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private async Task<PeerReading> PollPeerAsync(PeerAddress peer, CancellationToken cancellationToken)
     {
         var requestedAt = Instant.Now(_clock);
-        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        if (ParseApiUrl(peer) is not { } url)
         {
             PeersLog.UnusableUrl(_logger, peer.Name.Value, peer.ApiUrl);
             return new PeerReading(peer.Name, requestedAt, new PeerResponse.Unreachable(PeerFailure.TimedOut));
@@ -284,7 +288,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
     private async Task WarmUpConnectionAsync(PeerAddress peer)
     {
-        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        if (ParseApiUrl(peer) is not { } url)
         {
             return;
         }
