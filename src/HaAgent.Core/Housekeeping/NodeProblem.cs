@@ -31,7 +31,8 @@ internal static class NodeProblem
         ?? FindMarginProblem(view);
 
     /// <summary>
-    /// With Patroni's timing, a restart of etcd is no reason for an alert, so the warning is only logged.
+    /// Returns the warning about the renewal margin, but only while short timing is in force. With a longer <c>ttl</c>,
+    /// a restart of etcd should not cause an alert, so the warning is only logged.
     /// </summary>
     private static string? FindMarginProblem(NodeView view) =>
         view.State.Dcs.ShortTiming.IsActive ? view.State.Housekeeping.MarginProblem : null;

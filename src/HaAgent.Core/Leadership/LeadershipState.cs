@@ -156,7 +156,8 @@ public sealed record LeadershipState
 
     /// <summary>Returns when to repeat a request whose outcome is unknown.</summary>
     /// <remarks>
-    /// A short lease has no time to spare after a timeout, so its delay counts from when the failed renewal was due.
+    /// With a short <c>ttl</c>, little time remains after a request has timed out. The retry delay therefore counts
+    /// from when the renewal was due, not from when it failed.
     /// </remarks>
     private Instant GetRetryTime(LeaseRequestCompleted completed) =>
         Authority is WriteAuthority.Lease && completed.Timing.IsTtlShort

@@ -3,8 +3,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// Tracks whether the standby of the node that holds the leader lock gets closer to accepting writes, and how often
-/// that has failed. The state is kept across leases, until this node or another member runs as primary.
+/// Tracks the progress of a promotion on the node that holds the leader lock, and counts its failures. The state is
+/// kept across leases, until this node or another member runs as primary.
 /// </summary>
 /// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
 public sealed record PromotionProgress

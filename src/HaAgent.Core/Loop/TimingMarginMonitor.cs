@@ -65,7 +65,7 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
         var margin = LeaseTimes.GetRenewalMargin(view.Settings.Timing);
         if (stall > margin * WarningFraction)
         {
-            // A stall also delays the response to a renewal, so the DCS is not blamed.
+            // A stall of the loop also delays the response to a renewal, so DCS latency is not reported as well.
             meter.RecordSchedulingWarning();
             Warn(
                 view,
@@ -117,7 +117,8 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
         LoopLog.TimingMarginIsSmall(loop.Logger, level, settings.Timing, problem);
         _problemEndsAt = view.At + WarningInterval;
 
-        // Each new text causes a write of the member key, so a slow DCS gets at most as many as there are warnings.
+        // Publishing a new text writes the member key, which adds load to a slow DCS. Publish it only as often as the
+        // warning is logged.
         if (level == LogLevel.Warning)
         {
             loop.Node.Apply(new TimingMarginChecked(problem));

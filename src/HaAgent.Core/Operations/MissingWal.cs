@@ -102,8 +102,8 @@ internal static class MissingWal
     }
 
     /// <summary>
-    /// Decides the next step before a release that takes place even if it loses commits. The alternative to the
-    /// transfer is a loss rather than a delay, so the transfer and the replay have no limit while they make progress.
+    /// Decides the next step before the leader lock is released even though commits may be lost. WAL that is not sent
+    /// now is lost, so neither the transfer nor the replay has a time limit while it makes progress.
     /// </summary>
     /// <returns>The decision, or null if nothing more can be done and the lock may be released.</returns>
     public static Decision? SendBeforeRelease(NodeView view, ImmutableArray<PeerAddress> peers)
@@ -131,9 +131,9 @@ internal static class MissingWal
         }
 
         // A standby reports the new position only after it has replayed the WAL that was sent.
-        var hasOnlyTransferFailed = server.HasWalTransferFailed && standbys.Length < 2;
+        var hasSoleRecipientFailed = server.HasWalTransferFailed && standbys.Length < 2;
         var hasStalled = view.At >= server.StandbyReplay.AdvancedAt + ReplayStallTimeout;
-        if (GetConfirmedLsn(view).IsKnown || hasOnlyTransferFailed || hasStalled)
+        if (GetConfirmedLsn(view).IsKnown || hasSoleRecipientFailed || hasStalled)
         {
             return null;
         }

@@ -39,7 +39,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
             return new AdmissionResult.Rejected(RequestOutcome.Unavailable, message);
         }
 
-        // A job that only waits for a stalled startup is not worth finishing.
+        // A job that waits for a stalled startup may never end, so it is canceled even without --force.
         var mayCancelJob = force || StalledStartup.Describe(view) is not null;
         if (mayCancelJob && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })
         {

@@ -111,7 +111,8 @@ internal static class FailsafePolicy
     /// until the write authority expires, and at most <see cref="MaxRequestTimeout"/>.
     /// </summary>
     /// <remarks>
-    /// With a short <c>ttl</c> there is no time for a second round after a timeout, so the first gets all of it.
+    /// With a short <c>ttl</c>, a request that times out cannot be repeated before fencing, so the first request may
+    /// use all of the remaining time.
     /// </remarks>
     public static TimeSpan GetRequestTimeout(NodeView view)
     {

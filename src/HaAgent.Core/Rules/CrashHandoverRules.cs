@@ -20,8 +20,8 @@ namespace HaAgent.Core.Rules;
 internal static class CrashHandoverRules
 {
     /// <summary>
-    /// A primary that crashes this soon after its promotion recovers in place. The cause of the crash has probably
-    /// moved with the clients, and would crash the next standby too.
+    /// A primary that crashes this soon after its promotion recovers in place. A client's query has probably caused the
+    /// crash, and would also crash the next primary.
     /// </summary>
     private static readonly TimeSpan MinTimeSincePromotion = TimeSpan.FromSeconds(10);
 

@@ -29,7 +29,10 @@ internal static class WriteFaultRules
 
     private static readonly TimeSpan KillInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long killed processes may take to exit. Freeing a large shared memory takes seconds.</summary>
+    /// <summary>
+    /// How long killed processes may take to exit. With large <c>shared_buffers</c>, the kernel needs seconds to free
+    /// their memory.
+    /// </summary>
     private static readonly TimeSpan ExitGrace = TimeSpan.FromSeconds(5);
 
     /// <summary>Replaces <see cref="ExitGrace"/> if the processes are probably blocked on the disk.</summary>

@@ -17,6 +17,8 @@ public sealed record CrashedWal(WalPosition Final, ByteCount RedoSize)
 
     public TimeSpan EstimatedRecoveryTime => TimeSpan.FromSeconds((double)RedoSize.Value / RedoPerSecond.Value);
 
-    /// <summary>Whether crash recovery is expected to take longer than a second, and thus a failover.</summary>
+    /// <summary>
+    /// Whether crash recovery is expected to take more than a second, in which case a failover is faster.
+    /// </summary>
     public bool IsRecoverySlow => RedoSize > RedoPerSecond;
 }

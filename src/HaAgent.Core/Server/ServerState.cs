@@ -357,7 +357,10 @@ public enum LocalRole
     Primary,
 }
 
-/// <summary>When the timelines were compared, and what that did for a standby at an incomplete record.</summary>
+/// <summary>
+/// The result of comparing the local timeline with the leader's, for a standby that may be waiting for the rest of an
+/// incomplete WAL record.
+/// </summary>
 /// <param name="WasForIncompleteRecord">See <see cref="JobSpec.CheckDivergence.IsForIncompleteRecord"/>.</param>
 /// <param name="IsSwitchPrepared">See <see cref="DivergenceFacts.IsTimelineSwitchPrepared"/>.</param>
 public sealed record TimelineComparison(Instant At, bool WasForIncompleteRecord, bool IsSwitchPrepared);

@@ -6,8 +6,8 @@ namespace HaAgent.Postgres.Runtime;
 
 /// <summary>Detects at once that a primary has begun to recover from the crash of one of its processes.</summary>
 /// <remarks>
-/// The postmaster survives such a crash, but terminates all of its children. The checkpointer is watched as their
-/// representative, because it otherwise runs until the server shuts down.
+/// The postmaster survives such a crash, but terminates all of its children. This class watches the checkpointer,
+/// because that process otherwise runs until the server shuts down.
 /// </remarks>
 /// <param name="onExit">Called on an arbitrary thread when the checkpointer has exited.</param>
 internal sealed class ChildCrashDetector(ServerContext context, Func<Task> onExit) : IDisposable

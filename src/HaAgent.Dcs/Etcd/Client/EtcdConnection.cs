@@ -342,7 +342,8 @@ internal sealed class EtcdConnection : IDisposable
         endpoint.RecordFailure(Now, EtcdErrors.IsLeaderChange(status));
 
         // A member that has just learned of a new Raft leader works again, and the call failed only because it waited
-        // for the old leader. The next endpoint might be that old leader, for which a short lease has no time.
+        // for the old leader. The next endpoint might be that old leader, and an attempt there could use up the rest of
+        // a short lease.
         if (endpoint.HasReportedLeaderChangeSince(Now - allowedTime))
         {
             return;
