@@ -7,7 +7,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Replicas;
 
-/// <summary>Uses the real pgBackRest with the configuration from docs/operations.md.</summary>
+/// <summary>Uses the real pgBackRest with the configuration from docs/backup.md.</summary>
 public class PgBackRestTests
 {
     [Fact]
