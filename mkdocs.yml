@@ -1,0 +1,82 @@
+# The documentation site. "./build.sh docs" builds it into artifacts/site.
+site_name: HaAgent
+site_description: High availability for PostgreSQL, compatible with Patroni
+site_dir: artifacts/site
+# The site then also works without a web server.
+use_directory_urls: false
+
+hooks:
+  - eng/mkdocs_hooks.py
+
+theme:
+  name: material
+  font: false
+  icon:
+    logo: material/database-sync
+  features:
+    - navigation.sections
+    - navigation.top
+    - search.highlight
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: blue grey
+      toggle: { icon: material/weather-night, name: Switch to dark mode }
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: blue grey
+      toggle: { icon: material/weather-sunny, name: Switch to light mode }
+
+extra_css:
+  - site.css
+
+markdown_extensions:
+  - tables
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+
+# Every page must be listed here. The hooks add the pages in the root of the repository, and expand "adr".
+nav:
+  - Home: README.md
+  - Get started:
+      - Installation: installation.md
+      - Tutorial: tutorial.md
+      - Migrate from Patroni: migration.md
+      - Compatibility: compatibility.md
+      - Containers: containers.md
+      - Adopt a Debian server: debian.md
+  - Operate:
+      - Routine operations: operations.md
+      - Troubleshooting: troubleshooting.md
+      - Monitoring: monitoring.md
+      - Automatic failover: failover.md
+      - Synchronous replication: synchronous-replication.md
+      - Replication slots: replication-slots.md
+      - Standby clusters: standby-clusters.md
+      - Backups: backup.md
+      - Restore etcd or a node: restore.md
+      - etcd outages: etcd-outages.md
+  - Configure:
+      - Configuration files: configuration-files.md
+      - PostgreSQL parameters: postgresql-parameters.md
+      - etcd: etcd.md
+      - Security: security.md
+      - Callbacks and custom methods: scripts.md
+  - Reference:
+      - Settings: settings.md
+      - haagentctl: haagentctl.md
+      - REST API: rest-api.md
+      - Logging: logs.md
+      - Decision rules: decisions.md
+      - Safety guarantees: safety.md
+      - Glossary: glossary.md
+      - Changelog: CHANGELOG.md
+  - Develop:
+      - Contributing: CONTRIBUTING.md
+      - Architecture: architecture.md
+      - Invariants: invariants.md
+      - Simulation: simulation.md
+      - Report a vulnerability: SECURITY.md
+      - Design decisions: adr
