@@ -27,6 +27,11 @@ internal static class ElectionRules
             WaitIfDataIsOutdated
         ),
         new(
+            "R55",
+            "Delay the requested candidate while the previous leader may still be running as primary.",
+            DelayRequestedCandidate
+        ),
+        new(
             "R58",
             "Try to acquire the leader lock if this node is the requested candidate.",
             AcquireAsRequestedCandidate
@@ -120,6 +125,28 @@ internal static class ElectionRules
         }
 
         return Eligibility.CheckData(view) is { } reason ? new Wait(reason) : null;
+    }
+
+    // A request overrides the comparison of WAL positions, but not the protections against a second primary.
+    private static Decision? DelayRequestedCandidate(NodeView view) =>
+        MaySkipElection(view)
+            ? PollLeaderAfterEarlyExpiry(view) ?? WaitForReclaim(view) ?? PollReportedPrimaries(view)
+            : null;
+
+    /// <summary>
+    /// Polls the members that last responded as a primary. The age of a response is no evidence that the server has
+    /// stopped.
+    /// </summary>
+    private static Decision? PollReportedPrimaries(NodeView view)
+    {
+        var primaries = Candidates
+            .GetOthers(view)
+            .RemoveAll(peer =>
+                Candidates.GetReading(view, peer.Name)?.Response is not PeerResponse.Answered { InRecovery: false }
+            );
+        return primaries.IsEmpty
+            ? null
+            : Candidates.PollIfStale(view, primaries, since: default, ReasonId.PollingPeers);
     }
 
     private static Decision? AcquireAsRequestedCandidate(NodeView view) =>

@@ -125,6 +125,14 @@ internal static class WriteGateExamples
             "A manual failover names a replica whose data was restored",
             WithRestoredData(Candidate()).WithFailoverRequest("", "b")
         ),
+        Expect<PollPeers>(
+            ReasonId.PollingPeers,
+            "A manual failover names this node, and a responded as primary 5 s ago",
+            Candidate()
+                .WithFailoverRequest("", "b")
+                .WithPeer("a", DefaultLsn, inRecovery: false)
+                .With(view => view with { At = Given.Now + TimeSpan.FromSeconds(5) })
+        ),
         Expect<Wait>(
             ReasonId.PeerIsPrimary,
             "The leader key was deleted, and a is registered as a running primary",
@@ -184,6 +192,11 @@ internal static class WriteGateExamples
             ReasonId.WaitingForReclaim,
             "The DCS was wiped, and the primary is unreachable",
             WithDcsRollback(Candidate())
+        ),
+        Expect<Wait>(
+            ReasonId.WaitingForReclaim,
+            "The DCS was wiped, and a manual failover names this node",
+            WithDcsRollback(Candidate()).WithFailoverRequest("", "b")
         ),
         Expect<Wait>(
             ReasonId.WaitingForReclaim,
