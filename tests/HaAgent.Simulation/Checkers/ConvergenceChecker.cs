@@ -48,7 +48,7 @@ internal sealed class ConvergenceChecker(SimCluster cluster)
         if (
             cluster.Plan.CheckTimeline
             && nodes.Any(IsOnOldTimeline)
-            && nodes.All(node => IsOnOldTimeline(node) || LagsTooMuch(node) || HasNoData(node))
+            && nodes.All(node => IsBarredFromElection(node) || HasNoData(node))
         )
         {
             return "check_timeline is on, and the only data directory on the latest timeline was lost";
@@ -180,6 +180,9 @@ internal sealed class ConvergenceChecker(SimCluster cluster)
     }
 
     private static string Describe(SimNode node) => $"{node.ServerState}; {node.Agent?.StatusCache.Latest?.ReasonText}";
+
+    private static bool IsBarredFromElection(SimNode node) =>
+        IsOnOldTimeline(node) || IsNotSynchronous(node) || LagsTooMuch(node);
 
     private static bool IsOnOldTimeline(SimNode node) => node.Agent is { LastReason: ReasonId.TimelineBehind };
 

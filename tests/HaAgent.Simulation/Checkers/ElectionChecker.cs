@@ -156,6 +156,11 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
             return false;
         }
 
+        if (IsMissingFromFailsafeKey(node))
+        {
+            return false;
+        }
+
         if (cluster.Synchronous.Mode == "off" || cluster.Etcd.Find(SimCluster.Prefix + "sync") is not { } stored)
         {
             return true;
@@ -163,6 +168,18 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
 
         var sync = SyncKeyValue.Parse(stored.Value);
         return sync.Quorum > 0 || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
+    }
+
+    /// <summary>A leader in failsafe mode needs no promise from such a node, so the node must not take over.</summary>
+    private bool IsMissingFromFailsafeKey(SimNode node)
+    {
+        if (!cluster.IsFailsafe || cluster.Etcd.Find(SimCluster.Prefix + "failsafe") is not { } stored)
+        {
+            return false;
+        }
+
+        using var list = JsonDocument.Parse(stored.Value);
+        return !list.RootElement.TryGetProperty(node.Name, out _);
     }
 
     /// <summary>
