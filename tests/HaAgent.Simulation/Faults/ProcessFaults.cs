@@ -19,7 +19,8 @@ internal static class ProcessFaults
         new("guard killed", 6, KillGuard),
         new("guard cannot be restarted", 7, DisableGuard),
         new("guard frozen", 6, FreezeGuard),
-        new("guard killed, then agent", 5, KillGuardThenAgent),
+        // MinHits is lower because this fault counts only on a leader whose guard is running.
+        new("guard killed, then agent", 5, KillGuardThenAgent) { MinHits = 80 },
         new("agent frozen, then guard killed", 5, FreezeAgentThenKillGuard),
         new("host frozen", 8, FreezeHost),
         new("host lost", 5, LoseHost),

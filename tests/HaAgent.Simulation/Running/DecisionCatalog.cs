@@ -19,7 +19,6 @@ internal static class DecisionCatalog
         .. Kinds<Decision.PollPeers>(
             FailoverAfterCrash,
             SwitchoverPollingCandidates,
-            SwitchoverAwaitsStreaming,
             HandoverPollingCandidates,
             LeaseExpiredEarly,
             PollingPeers,
@@ -144,7 +143,7 @@ internal static class DecisionCatalog
             KilledProcessesRemain,
             PeerIsHealthier
         ),
-        .. Kinds<Decision.PollPeers>(StartTimedOut),
+        .. Kinds<Decision.PollPeers>(StartTimedOut, SwitchoverAwaitsStreaming),
         .. Kinds<Decision.PollPeers>(CrashHandoverPolling),
         .. Kinds<Decision.Wait>(CrashHandoverPolling),
         .. Kinds<JobSpec.SendWal>(SendingMissingWal),
