@@ -20,9 +20,15 @@ internal sealed class FailoverBenchmark(
     public async Task<BenchmarkReport> RunAsync(IReadOnlyList<FailoverCase> cases)
     {
         await MeasureInTurnAsync([.. cases.Where(c => !c.WaitsForTimeout)]);
-        for (var round = 0; round < rounds; round++)
+
+        // With short timing, the work of many other clusters would noticeably delay a promotion.
+        var groups = cases.Where(c => c.WaitsForTimeout).GroupBy(c => c.UsesShortestTiming ? c.Outage : (Outage?)null);
+        foreach (var group in groups)
         {
-            await MeasureTogetherAsync([.. cases.Where(c => c.WaitsForTimeout)], round);
+            for (var round = 0; round < rounds; round++)
+            {
+                await MeasureTogetherAsync([.. group], round);
+            }
         }
 
         string[] header =
