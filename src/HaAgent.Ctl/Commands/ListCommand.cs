@@ -12,7 +12,7 @@ internal sealed class ListCommand : CtlCommand
     private static readonly OptionSpec Extended = new(
         ["--extended", "-e"],
         OptionKind.Flag,
-        "Show the optional columns even if they are empty."
+        "Show each member's agent, and the optional columns even if they are empty."
     );
 
     private static readonly OptionSpec Timestamp = new(

@@ -86,9 +86,14 @@ internal sealed class VersionCommand : CtlCommand
             return null;
         }
 
-        return ValueParsers.ParseInteger(status["server_version"]) is { } server
+        var versions = ValueParsers.ParseInteger(status["server_version"]) is { } server
             ? $"Patroni {version} PostgreSQL {FormatPostgresVersion(server)}"
             : $"Patroni {version}";
+
+        // HaAgent's version is last, so that Patroni's fields keep their positions for scripts.
+        return ValueParsers.GetText((status["haagent"] as JsonObject)?["version"]) is { } haAgentVersion
+            ? $"{versions} (HaAgent {haAgentVersion})"
+            : versions;
     }
 
     /// <summary>Formats a <c>server_version_num</c>: 160004 is 16.4, and 90624 is 9.6.24.</summary>

@@ -47,6 +47,12 @@ internal sealed record ListedMember
     /// </summary>
     public string Problem { get; init; } = "";
 
+    /// <summary>
+    /// The member's agent and its version, such as <c>HaAgent 1.2.3</c> or <c>Patroni 4.1.5</c>. Empty if the member
+    /// has published no version.
+    /// </summary>
+    public string Agent { get; init; } = "";
+
     /// <summary>The <c>replicatefrom</c> tag. If it is not set, the member replicates from the leader.</summary>
     public NodeName ReplicateFrom { get; init; }
 
@@ -77,8 +83,20 @@ internal sealed record ListedMember
             Tags = published["tags"] as JsonObject ?? [],
             CopiedBytes = ValueParsers.ParseInteger(agentFields?["copied_bytes"]),
             Problem = PrintableText.Escape(ValueParsers.GetText(agentFields?["problem"]) ?? ""),
+            Agent = PrintableText.Escape(DescribeAgent(member, agentFields)),
             ReplicateFrom = member.Tags.ReplicateFrom,
         };
+    }
+
+    private static string DescribeAgent(Member member, JsonObject? agentFields)
+    {
+        // HaAgent also publishes the version of Patroni that it is compatible with.
+        if (agentFields is not null)
+        {
+            return $"HaAgent {ValueParsers.GetText(agentFields["version"])}".TrimEnd();
+        }
+
+        return member.Version is { } version ? $"Patroni {version}" : "";
     }
 
     private static string GetRole(Member member, bool isLeader, ClusterState cluster, ClusterConfig config)

@@ -137,6 +137,12 @@ internal sealed class MemberTable
         {
             yield return (new Column("Problem"), member => member.Problem);
         }
+
+        // This column is last, so that Patroni's columns keep their positions for scripts.
+        if (_extended)
+        {
+            yield return (new Column("Agent"), member => member.Agent);
+        }
     }
 
     private bool IsColumnShown(Func<ListedMember, bool> hasValue) => _extended || _membersWithHost.Any(hasValue);

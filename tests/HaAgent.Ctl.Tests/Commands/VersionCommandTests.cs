@@ -34,6 +34,20 @@ public class VersionCommandTests
     }
 
     [Fact]
+    public async Task AppendsHaAgentVersion_WhenMemberRunsHaAgent()
+    {
+        await using var member = new FakeMemberApi(
+            (200, """{"server_version":160004,"patroni":{"version":"4.1.4"},"haagent":{"version":"1.2.3"}}""")
+        );
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)).RunAsync(
+            "version",
+            "batman",
+            "n1"
+        );
+        Assert.EndsWith("\nn1: Patroni 4.1.4 PostgreSQL 16.4 (HaAgent 1.2.3)\n", result.Out, Ordinal);
+    }
+
+    [Fact]
     public async Task QueriesOnlyNamedMembers()
     {
         await using var member = new FakeMemberApi((200, """{"patroni":{"version":"4.1.4"}}"""), (200, "hello"));

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Members;
@@ -265,9 +266,27 @@ public class MemberTableTests
             "tsv"
         );
         Assert.Equal(
-            "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\tPending restart\tPending restart reason\tScheduled restart\tTags",
+            "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\tPending restart\tPending restart reason\tScheduled restart\tTags\tAgent",
             result.Out.Split('\n')[0]
         );
+    }
+
+    [Fact]
+    public async Task ShowsEachMembersAgentOnlyWhenExtended()
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n0"] = """{"version":"4.1.4","haagent":{"version":"1.2.3"}}""";
+        cluster["members/n1"] = """{"version":"3.0.2"}""";
+        cluster["members/n2"] = "{}";
+
+        var extended = await new InProcessCtl(cluster).RunAsync("list", "batman", "-e", "-f", "json");
+        var plain = await new InProcessCtl(cluster).RunAsync("list", "batman", "-f", "json");
+
+        Assert.Equal(
+            ["HaAgent 1.2.3", "Patroni 3.0.2", null],
+            JsonNode.Parse(extended.Out)!.AsArray().Select(member => (string?)member!["Agent"])
+        );
+        Assert.DoesNotContain("Agent", plain.Out, Ordinal);
     }
 
     [Theory]

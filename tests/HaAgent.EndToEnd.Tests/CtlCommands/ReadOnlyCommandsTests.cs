@@ -34,6 +34,8 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
         AssertContains("ttl: 20", await RunCtlAsync(0, "show-config"));
         AssertContains("TL", await RunCtlAsync(0, "history"));
         AssertContains($"{OtherReplica.Name}: Patroni 4.1", await RunCtlAsync(0, "version", Scope));
+        AssertContains(" (HaAgent ", await RunCtlAsync(0, "version", Scope));
+        AssertContains("| HaAgent ", await RunCtlAsync(0, "list", "--extended"));
         Assert.Equal(
             "pg_is_in_recovery\nTrue\n",
             await RunQueryCommandAsync("-r", "replica", "-c", "SELECT pg_is_in_recovery()")
