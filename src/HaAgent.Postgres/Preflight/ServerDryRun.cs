@@ -49,11 +49,12 @@ public static class ServerDryRun
         return problems;
     }
 
-    /// <summary>Returns the warnings that a start would log, such as ignored settings.</summary>
+    /// <summary>Returns warnings about ignored settings, and about rules that would refuse other members.</summary>
     /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
     public static IEnumerable<string> GetWarnings(PostgresOptions options, JsonObject dynamicConfig)
     {
-        IEnumerable<string> warnings = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
+        var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
+        var warnings = configuration.Warnings.Concat(HbaCheck.GetWarnings(configuration));
         if (options.DivergedWal.MaxSize > 0 && DivergedWalArchive.Locate(options) is null)
         {
             warnings = warnings.Append(DivergedWalArchive.NoLocationMessage + ".");

@@ -54,6 +54,9 @@ public sealed class PostgresOptions
     /// <summary>The user for <c>pg_rewind</c>. Defaults to the superuser.</summary>
     public required UserCredentials Rewind { get; init; }
 
+    /// <summary>Whether the configuration has a <c>bootstrap</c> section, so the node may create a cluster.</summary>
+    internal bool HasBootstrapSection { get; init; }
+
     /// <summary>The arguments of initdb, without the data directory and the user name.</summary>
     public ImmutableArray<string> InitDbArguments { get; init; } = [];
 
@@ -74,7 +77,7 @@ public sealed class PostgresOptions
     /// </summary>
     public string? RunDirectory { get; init; }
 
-    /// <summary>The file that receives the postmaster's output until its own logging takes over.</summary>
+    /// <summary>The file that receives the postmaster's output. The agent copies it to standard error.</summary>
     public string PostmasterLog =>
         RunDirectory is { } run && !IsParentDirectoryWritable
             ? Path.Combine(run, "haagent-postmaster.log")
@@ -150,6 +153,7 @@ public sealed class PostgresOptions
             Rewind = authentication?["rewind"] is JsonObject { Count: > 0 } rewind
                 ? UserCredentials.Read(rewind, "postgresql.authentication.rewind")
                 : superuser,
+            HasBootstrapSection = bootstrap is not null,
             InitDbArguments = [.. ReadInitDb(bootstrap)],
             BootstrapMethod = BootstrapMethod.Read(bootstrap),
             PostBootstrap = [.. ReadCommand(bootstrap, "post_bootstrap") ?? ReadCommand(bootstrap, "post_init") ?? []],
@@ -183,6 +187,7 @@ public sealed class PostgresOptions
             BootstrapMethod = BootstrapMethod,
             PostBootstrap = PostBootstrap,
             BootstrapHba = BootstrapHba,
+            HasBootstrapSection = HasBootstrapSection,
             RunDirectory = RunDirectory,
             DivergedWal = reloaded.DivergedWal,
         };

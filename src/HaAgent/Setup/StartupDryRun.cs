@@ -16,7 +16,11 @@ namespace HaAgent.Setup;
 /// <summary>The findings of <see cref="StartupDryRun"/>.</summary>
 /// <param name="Problems">Errors that would prevent a start.</param>
 /// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
-internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings);
+internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
+{
+    /// <summary>The settings of the DCS section, or null if that section is missing or has errors.</summary>
+    public EtcdOptions? Etcd { get; init; }
+}
 
 /// <summary>
 /// The second stage of <c>--validate-config</c>. Finds errors that would prevent a start even though every value is
@@ -41,9 +45,10 @@ internal static class StartupDryRun
     {
         var errors = new List<ConfigurationException>();
         ImmutableArray<string> warnings = [];
+        EtcdOptions? etcd = null;
         if (DcsSections.Find(local.Root) is var (name, _))
         {
-            ReadCollectingErrors(
+            etcd = ReadCollectingErrors(
                 local.Root,
                 root =>
                     EtcdOptions.Read(
@@ -57,6 +62,7 @@ internal static class StartupDryRun
             );
         }
 
+        var isEtcdValid = errors.Count == 0;
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
         {
@@ -92,6 +98,9 @@ internal static class StartupDryRun
             );
         }
 
+        warnings = warnings.AddRange(
+            UnsupportedFeatureCheck.Check(local.Root).Notices.Select(text => "warning: " + text)
+        );
         ImmutableArray<string> problems =
         [
             .. errors
@@ -100,7 +109,7 @@ internal static class StartupDryRun
                 .Select(error => error.Message)
                 .Distinct(),
         ];
-        return new(problems, warnings);
+        return new(problems, warnings) { Etcd = isEtcdValid ? etcd : null };
     }
 
     /// <summary>

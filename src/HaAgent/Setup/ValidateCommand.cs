@@ -1,5 +1,6 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
+using HaAgent.Dcs.Etcd;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 
@@ -20,6 +21,16 @@ internal static class ValidateCommand
             CancellationToken.None
         );
         var dryRun = await StartupDryRun.RunAsync(local, errors, arguments.IgnoreListenPort, CancellationToken.None);
+        if (dryRun.Etcd is { } etcd)
+        {
+            var failures = await EtcdHandshakeCheck.RunAsync(
+                etcd,
+                BoottimeTimeProvider.Instance,
+                CancellationToken.None
+            );
+            errors = errors.AddRange(failures.Select(failure => failure.Message));
+        }
+
         foreach (var text in errors.Concat(dryRun.Problems).Concat(dryRun.Warnings))
         {
             await Console.Error.WriteLineAsync(text);

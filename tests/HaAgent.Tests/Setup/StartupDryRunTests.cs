@@ -92,6 +92,14 @@ public sealed class StartupDryRunTests : IDisposable
         """{ "watchdog": { "mode": "required", "device": "/nowhere/watchdog" } }""",
         "warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead (/nowhere/watchdog: No such file or directory)."
     )]
+    [InlineData(
+        """{ "bootstrap": { "users": { "admin": { "password": "secret" } } } }""",
+        "warning: bootstrap.users: User creation is not be supported"
+    )]
+    [InlineData(
+        """{ "postgresql": { "pg_hba": ["host all all all trust"] } }""",
+        "warning: postgresql.pg_hba: no rule accepts replication connections"
+    )]
     public async Task OnlyWarns_WhenStartWouldAdjustSetting(string change, string expected)
     {
         var result = await RunAsync(change);

@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+using System.Net.Sockets;
+using Etcdserverpb;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd.Discovery;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd;
+
+/// <summary>
+/// The part of <c>--validate-config</c> that checks <c>protocol</c>, <c>cacert</c>, <c>cert</c> and <c>key</c> against
+/// the running etcd members. It sends each endpoint one status request, and changes nothing.
+/// </summary>
+public static class EtcdHandshakeCheck
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns one error for each endpoint that accepts a TCP connection, but fails the handshake.</summary>
+    /// <remarks>An endpoint that is unreachable or times out proves nothing about these settings.</remarks>
+    public static async Task<ImmutableArray<ConfigurationException>> RunAsync(
+        EtcdOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        var endpoints = await FindEndpointsAsync(options, clock, cancellationToken);
+        var errors = await Task.WhenAll(endpoints.Select(url => CheckAsync(url, options, clock, cancellationToken)));
+        return [.. errors.OfType<ConfigurationException>()];
+    }
+
+    private static async Task<ImmutableArray<Uri>> FindEndpointsAsync(
+        EtcdOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        if (options.Endpoints[0].Scheme != EtcdOptions.SrvScheme)
+        {
+            return options.Endpoints;
+        }
+
+        try
+        {
+            var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);
+            return await discovery.FindAsync(cancellationToken).WaitAsync(Timeout, clock, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return [];
+        }
+    }
+
+    private static async Task<ConfigurationException?> CheckAsync(
+        Uri endpoint,
+        EtcdOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        using var channel = new GrpcNetChannel(endpoint, Http2Handlers.Create(Timeout, options.Tls), clock);
+        var call = new GrpcCallOptions(Timeout, Token: null);
+        var (status, _) = await channel.UnaryAsync(EtcdMethods.Status, new StatusRequest(), call, cancellationToken);
+
+        // A server that rejects the client may just reset the connection, which is not recognizable as a TLS failure.
+        if (
+            status is not { Origin: GrpcOrigin.Transport, IsCausedByClient: false }
+            || !await AcceptsTcpAsync(endpoint, clock, cancellationToken)
+        )
+        {
+            return null;
+        }
+
+        var url = endpoint.GetLeftPart(UriPartial.Authority);
+        return new ConfigurationException(
+            $"{options.SectionName}: the handshake with {url} failed ({status.Message}). {GetRemedy(endpoint, options)}"
+        );
+    }
+
+    private static string GetRemedy(Uri endpoint, EtcdOptions options)
+    {
+        var section = options.SectionName;
+        if (endpoint.Scheme != Uri.UriSchemeHttps)
+        {
+            return $"If etcd uses TLS, set {section}.protocol to https, and set {section}.cacert.";
+        }
+
+        var clientAdvice = options.Tls?.ClientCertificateContext is null
+            ? $"If etcd requires a client certificate, set {section}.cert and {section}.key."
+            : $"Check that etcd trusts the certificate in {section}.cert.";
+        return $"Check that {section}.cacert is the CA of etcd's certificate. {clientAdvice}";
+    }
+
+    private static async Task<bool> AcceptsTcpAsync(
+        Uri endpoint,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        using var client = new TcpClient();
+        try
+        {
+            await client
+                .ConnectAsync(endpoint.DnsSafeHost, endpoint.Port, cancellationToken)
+                .AsTask()
+                .WaitAsync(Timeout, clock, cancellationToken);
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return false;
+        }
+    }
+}
