@@ -19,6 +19,11 @@ public static unsafe partial class Libc
     // The origin for lseek(2).
     public const int SEEK_SET = 0;
 
+    // Modes of fallocate(2).
+    public const int FALLOC_FL_KEEP_SIZE = 0x1;
+    public const int FALLOC_FL_PUNCH_HOLE = 0x2;
+    public const int FALLOC_FL_COLLAPSE_RANGE = 0x8;
+
     // Operations of flock(2).
     public const int LOCK_EX = 2;
     public const int LOCK_NB = 4;

@@ -19,6 +19,7 @@ public static partial class Libc
 
     // Error numbers; see errno(3).
     public const int ESRCH = 3;
+    public const int EINTR = 4;
     public const int EIO = 5;
     public const int EAGAIN = 11;
     public const int EEXIST = 17;

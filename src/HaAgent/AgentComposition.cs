@@ -12,6 +12,7 @@ using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Persistence;
+using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest;
@@ -67,6 +68,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly StatusCache _publishedStatus = new();
     private readonly RequestQueue _requestQueue = new(Clock);
 
+    private readonly PostmasterLogForwarder _postmasterOutput;
     private readonly ShutdownSignal _shutdown = new();
 
     /// <summary>Reports the state of the agent to systemd.</summary>
@@ -139,6 +141,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             _identity.Scope,
             options.RunDirectory,
             seed
+        );
+        _postmasterOutput = PostmasterLogForwarder.Start(
+            options.Postgres.PostmasterLog,
+            log.CreateLogger("HaAgent.Postgres.Postmaster")
         );
     }
 
@@ -264,6 +270,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _alarms.Dispose();
         await _dcs.DisposeAsync();
         await _postgres.DisposeAsync();
+        _postmasterOutput.Dispose();
         _peers.Dispose();
         Status.Dispose();
 

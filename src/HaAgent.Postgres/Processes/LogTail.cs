@@ -6,8 +6,7 @@ namespace HaAgent.Postgres.Processes;
 /// <summary>Reads the output that was appended to a log file after <see cref="Begin"/> was called.</summary>
 internal sealed class LogTail
 {
-    private const int MaxTailBytes = 16 * 1024;
-    private const long RotationBytes = 10 * 1024 * 1024;
+    internal const int MaxTailBytes = 16 * 1024;
 
     private readonly string _path;
     private readonly long _startOffset;
@@ -19,8 +18,8 @@ internal sealed class LogTail
     }
 
     /// <summary>
-    /// Records the current end of the file, first creating the file if it is missing. A large file is renamed to
-    /// <c>NAME.1</c> and replaced with an empty file. A symbolic link, a FIFO or another user's file is also replaced.
+    /// Records the current end of the file, first creating the file if it is missing. A symbolic link, a FIFO or
+    /// another user's file is replaced.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The existing entry at the path cannot be removed.</exception>
@@ -31,15 +30,8 @@ internal sealed class LogTail
             File.Delete(path);
         }
 
-        var length = File.Exists(path) ? new FileInfo(path).Length : 0;
-        if (length > RotationBytes)
-        {
-            File.Move(path, path + ".1", overwrite: true);
-            length = 0;
-        }
-
         OwnedFile.EnsureExists(path);
-        return new LogTail(path, length);
+        return new LogTail(path, new FileInfo(path).Length);
     }
 
     /// <summary>
@@ -57,7 +49,10 @@ internal sealed class LogTail
                 FileAccess.Read,
                 FileShare.ReadWrite | FileShare.Delete
             );
-            file.Position = Math.Max(_startOffset, file.Length - MaxTailBytes);
+
+            // The file is shorter than before if LogSpool has trimmed it in the meantime.
+            var start = _startOffset <= file.Length ? _startOffset : 0;
+            file.Position = Math.Max(start, file.Length - MaxTailBytes);
             using var reader = new StreamReader(file, Encoding.UTF8);
             return reader.ReadToEnd().Trim();
         }

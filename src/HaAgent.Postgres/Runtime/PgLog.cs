@@ -29,6 +29,20 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4021, Level = LogLevel.Information, Message = "PostgreSQL has stopped")]
     public static partial void Stopped(ILogger logger);
 
+    [LoggerMessage(
+        EventId = 4870,
+        Level = LogLevel.Warning,
+        Message = "{Bytes} bytes of PostgreSQL's log were discarded, because they could not be copied to standard error in time"
+    )]
+    public static partial void PostmasterOutputDiscarded(ILogger logger, long bytes);
+
+    [LoggerMessage(
+        EventId = 4871,
+        Level = LogLevel.Warning,
+        Message = "PostgreSQL's log may be incomplete or repeated on standard error, because copying it from {Path} failed: {Problem}"
+    )]
+    public static partial void PostmasterOutputFailed(ILogger logger, string path, string problem);
+
     [LoggerMessage(EventId = 4003, Level = LogLevel.Warning, Message = "{Warning}")]
     public static partial void ConfigurationWarning(ILogger logger, string warning);
 

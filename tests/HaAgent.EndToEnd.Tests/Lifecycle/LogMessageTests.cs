@@ -92,7 +92,7 @@ public class LogMessageTests : ClusterTestBase
         Eventually.HoldsAsync($"{node.Name} logs \"{text}\"", LongTimeout, () => FindLines(node, text).Count > 0);
 
     private static List<string> FindLines(TestNode node, string text) =>
-        [.. File.ReadLines(node.LogFile).Where(line => line.Contains(text, StringComparison.Ordinal))];
+        [.. node.ReadAgentLog().Where(line => line.Contains(text, StringComparison.Ordinal))];
 
     /// <summary>Returns the warnings and errors, except those about the test cluster's own configuration.</summary>
     private static IEnumerable<string> ReadWarnings(TestNode node) =>

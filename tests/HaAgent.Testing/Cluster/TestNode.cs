@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using HaAgent.Testing.Processes;
 using Npgsql;
 
@@ -9,7 +10,7 @@ namespace HaAgent.Testing.Cluster;
 /// One node of a test cluster, standing in for a host: an agent process with its configuration file, its PostgreSQL
 /// server and its directories.
 /// </summary>
-public sealed class TestNode : IAsyncDisposable
+public sealed partial class TestNode : IAsyncDisposable
 {
     private readonly List<ChildProcess> _runs = [];
     private readonly AgentBlocker? _blocker;
@@ -268,8 +269,11 @@ public sealed class TestNode : IAsyncDisposable
         return process.TotalProcessorTime;
     }
 
-    public string ReadLogTail(int lines = 30) =>
-        File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(lines)) : "";
+    /// <summary>Returns the agent's own lines of <see cref="LogFile"/>, which also contains PostgreSQL's log.</summary>
+    public IEnumerable<string> ReadAgentLog() =>
+        File.Exists(LogFile) ? File.ReadLines(LogFile).Where(line => !PostgresLogLine().IsMatch(line)) : [];
+
+    public string ReadLogTail(int lines = 30) => string.Join('\n', ReadAgentLog().TakeLast(lines));
 
     public async ValueTask DisposeAsync()
     {
@@ -286,4 +290,8 @@ public sealed class TestNode : IAsyncDisposable
         LinuxProcesses.KillAll(() => LinuxProcesses.FindByWorkingDirectory(RootDirectory));
         Rest.Dispose();
     }
+
+    /// <summary>Matches the default <c>log_line_prefix</c>, and the continuation lines of a message.</summary>
+    [GeneratedRegex(@"^(?:\t|[\d-]{10} [\d:]{8}\.\d{3} \S+ \[\d+\] )")]
+    private static partial Regex PostgresLogLine();
 }
