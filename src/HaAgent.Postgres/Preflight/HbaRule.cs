@@ -30,7 +30,7 @@ internal sealed partial class HbaRule
     {
         _fields = fields;
         var hasMask = fields.Length > 5 && IPAddress.TryParse(fields[4], out _);
-        _network = fields.Length > 4 ? ParseNetwork(fields[3], hasMask ? fields[4] : null) : null;
+        _network = ParseNetwork(fields.ElementAtOrDefault(3) ?? "", hasMask ? fields[4] : null);
         Method = fields.ElementAtOrDefault(hasMask ? 5 : 4) ?? "";
     }
 

@@ -88,19 +88,7 @@ internal static class StartupDryRun
             warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
         }
 
-        if (
-            WatchdogOptions.Read(local.Root) is { Mode: WatchdogMode.Required, Device: var device }
-            && WatchdogDevice.FindAccessError(device) is { } accessError
-        )
-        {
-            warnings = warnings.Add(
-                $"warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({accessError})."
-            );
-        }
-
-        warnings = warnings.AddRange(
-            UnsupportedFeatureCheck.Check(local.Root).Notices.Select(text => "warning: " + text)
-        );
+        warnings = warnings.AddRange(GetAgentWarnings(local.Root).Select(warning => "warning: " + warning));
         ImmutableArray<string> problems =
         [
             .. errors
@@ -110,6 +98,22 @@ internal static class StartupDryRun
                 .Distinct(),
         ];
         return new(problems, warnings) { Etcd = isEtcdValid ? etcd : null };
+    }
+
+    private static IEnumerable<string> GetAgentWarnings(JsonObject root)
+    {
+        foreach (var notice in UnsupportedFeatureCheck.Check(root).Notices)
+        {
+            yield return notice;
+        }
+
+        if (
+            WatchdogOptions.Read(root) is { Mode: WatchdogMode.Required, Device: var device }
+            && WatchdogDevice.FindAccessError(device) is { } accessError
+        )
+        {
+            yield return $"watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({accessError}).";
+        }
     }
 
     /// <summary>
