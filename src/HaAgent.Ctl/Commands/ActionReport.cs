@@ -45,7 +45,7 @@ internal sealed class ActionReport(CtlContext context)
                     $"Failed: {action} for member {member.Name}, status code={code}, ({body})"
                 ),
                 MemberApiResult.Unreachable(var reason) => $"Failed: {action} for member {member.Name}, {reason}",
-                MemberApiResult.TimedOut timedOut => $"Failed: {action} for member {member.Name}, {timedOut.Reason}",
+                MemberApiResult.NoResponse(var reason) => $"Failed: {action} for member {member.Name}, {reason}",
                 _ => throw new System.Diagnostics.UnreachableException(),
             }
         );

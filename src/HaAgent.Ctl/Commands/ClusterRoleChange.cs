@@ -105,7 +105,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
                 $"status code={code}, ({text})"
             ),
             MemberApiResult.Unreachable(var reason) => reason,
-            MemberApiResult.TimedOut timedOut => $"{timedOut.Reason}. Run show-config to check the result.",
+            MemberApiResult.NoResponse(var reason) => $"{reason.TrimEnd('.')}. Run show-config to check the result.",
             _ => throw new UnreachableException(),
         };
         if (error is not null)

@@ -164,8 +164,8 @@ internal sealed class FlushCommand : CtlCommand
             case MemberApiResult.Unreachable(var reason):
                 context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                 return false;
-            case MemberApiResult.TimedOut timedOut:
-                context.Log.Warning($"Member {member.Name} is not accessible: {timedOut.Reason}");
+            case MemberApiResult.NoResponse(var reason):
+                context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                 return false;
             default:
                 throw new System.Diagnostics.UnreachableException();

@@ -170,11 +170,11 @@ internal sealed class LeaderChange : IAsyncDisposable
             case MemberApiResult.Responded refused:
                 Context.Terminal.WriteLine(DescribeRefusal(refused));
                 break;
-            case MemberApiResult.TimedOut timedOut:
+            case MemberApiResult.NoResponse(var reason):
                 // The member may still be executing the request. Do not fall back to the DCS, because a second request
                 // could undo the result of the first.
                 throw new CtlException(
-                    $"{CapitalizedAction} result unknown, {member.Name} gave {timedOut.Reason}. Check with the list command."
+                    $"{CapitalizedAction} result unknown, {member.Name} did not respond ({reason}). Check with the list command before you try again."
                 );
             case MemberApiResult.Unreachable(var reason):
                 Context.Log.Warning($"Member {member.Name} is not accessible: {reason}");

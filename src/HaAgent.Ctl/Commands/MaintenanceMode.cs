@@ -86,8 +86,8 @@ internal static class MaintenanceMode
                 case MemberApiResult.Unreachable(var reason):
                     context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                     break;
-                case MemberApiResult.TimedOut timedOut:
-                    context.Log.Warning($"Member {member.Name} is not accessible: {timedOut.Reason}");
+                case MemberApiResult.NoResponse(var reason):
+                    context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                     break;
             }
         }

@@ -59,7 +59,7 @@ internal static class PromotionLossCheck
                 FormattableString.Invariant($"status code={code}, ({text})")
             ),
             MemberApiResult.Unreachable(var reason) => DescribeFailure(leader, reason),
-            MemberApiResult.TimedOut timedOut => DescribeFailure(leader, timedOut.Reason),
+            MemberApiResult.NoResponse(var reason) => DescribeFailure(leader, reason),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

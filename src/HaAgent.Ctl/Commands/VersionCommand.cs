@@ -73,7 +73,7 @@ internal sealed class VersionCommand : CtlCommand
             MemberApiResult.Responded(_, var body) => ParseVersions(body)
                 ?? $"failed to get version: not a status document: {body}",
             MemberApiResult.Unreachable(var reason) => $"failed to get version: {reason}",
-            MemberApiResult.TimedOut timedOut => $"failed to get version: {timedOut.Reason}",
+            MemberApiResult.NoResponse(var reason) => $"failed to get version: {reason}",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
     }

@@ -156,8 +156,8 @@ internal static class ChangeValidator
         response switch
         {
             MemberApiResult.Responded received => FormattableString.Invariant($"status code={received.StatusCode}"),
-            MemberApiResult.Unreachable unreachable => unreachable.Reason,
-            MemberApiResult.TimedOut timedOut => timedOut.Reason,
+            MemberApiResult.Unreachable(var reason) => reason,
+            MemberApiResult.NoResponse(var reason) => reason,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }

@@ -98,14 +98,17 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         }
         catch (Exception exception) when (exception is SocketException or HttpRequestException)
         {
-            return new MemberApiResult.Unreachable(
-                PrintableText.Escape(DescribeFailure(exception)) + GetTlsHint(exception)
-            );
+            var reason = PrintableText.Escape(DescribeFailure(exception)) + GetTlsHint(exception);
+            return IsConnectFailure(exception)
+                ? new MemberApiResult.Unreachable(reason)
+                : new MemberApiResult.NoResponse(reason);
         }
         catch (OperationCanceledException)
             when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            return new MemberApiResult.TimedOut(timeout);
+            return new MemberApiResult.NoResponse(
+                FormattableString.Invariant($"no answer within {timeout.TotalSeconds:0} seconds")
+            );
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -160,6 +163,17 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var published) && published.Scheme is "http" or "https"
             ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
             : null;
+
+    /// <summary>Returns whether the failure proves that the request was not sent.</summary>
+    private static bool IsConnectFailure(Exception exception) =>
+        exception
+            is SocketException
+                or HttpRequestException
+                {
+                    HttpRequestError: HttpRequestError.NameResolutionError
+                        or HttpRequestError.ConnectionError
+                        or HttpRequestError.SecureConnectionError,
+                };
 
     private static string DescribeFailure(Exception exception)
     {

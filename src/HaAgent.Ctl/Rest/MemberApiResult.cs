@@ -8,16 +8,14 @@ internal abstract record MemberApiResult
     /// <summary>The member responded, with any status code.</summary>
     public sealed record Responded(int StatusCode, string Body) : MemberApiResult;
 
-    /// <summary>
-    /// The request was not sent, or the connection was lost. In the latter case, the member may have received the
-    /// request.
-    /// </summary>
+    /// <summary>The member has not received the request.</summary>
     /// <param name="Reason">The error message for the operator.</param>
     public sealed record Unreachable(string Reason) : MemberApiResult;
 
-    /// <summary>The member did not respond before the timeout, and may still be executing the request.</summary>
-    public sealed record TimedOut(TimeSpan Timeout) : MemberApiResult
-    {
-        public string Reason => FormattableString.Invariant($"no answer within {Timeout.TotalSeconds:0} seconds");
-    }
+    /// <summary>
+    /// The request timed out, or the connection was lost. The member may have executed the request, or may still be
+    /// executing it.
+    /// </summary>
+    /// <param name="Reason">The error message for the operator.</param>
+    public sealed record NoResponse(string Reason) : MemberApiResult;
 }

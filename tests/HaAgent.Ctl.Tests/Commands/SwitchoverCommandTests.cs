@@ -278,13 +278,17 @@ public class SwitchoverCommandTests
         );
     }
 
-    [Fact]
-    public async Task WritesFailoverKey_WhenLeaderClosesConnection()
+    [Theory]
+    [InlineData("switchover")]
+    [InlineData("failover")]
+    public async Task DoesNotSubmitAgain_WhenLeaderClosesConnectionAfterRequest(string command)
     {
         await using var leader = new FakeMemberApi { ClosesWithoutResponse = true };
         var cluster = SampleClusters.ThreeMembers(leader.Url);
-        await new InProcessCtl(cluster).RunAsync("switchover", "batman", "--force");
-        Assert.Equal("""{"leader":"n0"}""", cluster["failover"]);
+        var result = await new InProcessCtl(cluster).RunAsync(command, "batman", "--candidate", "n2", "--force");
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("result unknown, n0 did not respond", result.Error, Ordinal);
+        Assert.Null(cluster["failover"]);
         Assert.Single(leader.Requests);
     }
 

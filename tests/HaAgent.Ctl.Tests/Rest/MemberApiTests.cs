@@ -40,7 +40,7 @@ public class MemberApiTests
             TimeSpan.FromMilliseconds(300),
             TestContext.Current.CancellationToken
         );
-        Assert.IsType<MemberApiResult.TimedOut>(response);
+        Assert.IsType<MemberApiResult.NoResponse>(response);
     }
 
     [Theory]
