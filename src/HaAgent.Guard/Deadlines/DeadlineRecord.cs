@@ -127,6 +127,9 @@ public sealed unsafe class DeadlineRecord : IDisposable
         }
     }
 
+    /// <summary>Whether the process in <see cref="Agent"/> exists. It may be suspended or blocked.</summary>
+    public bool IsAgentRunning => Agent is var (pid, start) && pid != 0 && ProcFs.GetStartTicks(pid) == start;
+
     /// <summary>
     /// Whether the agent wakes the guard when it sets a deadline that precedes the guard's next check (see
     /// <see cref="TryArm"/>). Older agent versions do not.

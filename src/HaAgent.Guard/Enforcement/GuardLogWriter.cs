@@ -33,7 +33,7 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
         using var devNull = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.Write);
         var original = _descriptor;
         _descriptor = (int)devNull.DangerousGetHandle();
-        LogTerminated("/"u8, wasKilled: true, delayAfterDeadline: 0, elapsed: 0);
+        LogTerminated("/"u8, wasKilled: true, isAgentRunning: false, delayAfterDeadline: 0, elapsed: 0);
         LogSurvivors("/"u8, processCount: 1, delayAfterDeadline: null, elapsed: 0);
         _descriptor = original;
     }
@@ -63,6 +63,7 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
     public void LogTerminated(
         ReadOnlySpan<byte> dataDirectory,
         bool wasKilled,
+        bool isAgentRunning,
         long? delayAfterDeadline,
         long elapsed
     ) =>
@@ -74,11 +75,7 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
             .Append("gone after "u8)
             .Append(elapsed / NanosecondsPerMillisecond)
             .Append(" ms): "u8)
-            .Append(
-                delayAfterDeadline is null
-                    ? "only the agent may start it"u8
-                    : "the agent was stopped, killed or blocked"u8
-            )
+            .Append(ExplainTermination(isAgentRunning, hadFiredBefore: delayAfterDeadline is null))
             .WriteLine();
 
     /// <summary>Logs that some processes have not exited after SIGKILL.</summary>
@@ -95,6 +92,16 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
             .Append(processCount)
             .Append("): they do not respond to signals; check for a hung disk"u8)
             .WriteLine();
+
+    private static ReadOnlySpan<byte> ExplainTermination(bool isAgentRunning, bool hadFiredBefore) =>
+        (isAgentRunning, hadFiredBefore) switch
+        {
+            (true, true) => "only the agent may start it"u8,
+            (true, false) => "the agent was suspended, blocked or restarted too late"u8,
+            (false, true) => "haagent is not running. The guard exits within seconds; start the server after that"u8,
+            (false, false) =>
+                "haagent exited or was killed while this server was the primary, so another member may be promoted. The guard cannot see whether another program, such as Patroni, renews the leader lock. To stop or replace haagent and keep PostgreSQL running, first run \"haagentctl pause --wait\""u8,
+        };
 
     private GuardLogWriter BeginFencingLine(
         ReadOnlySpan<byte> dataDirectory,

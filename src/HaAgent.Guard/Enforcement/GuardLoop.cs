@@ -41,8 +41,6 @@ internal sealed class GuardLoop(
     private long CheckInterval =>
         wakeUps.IsAvailable && record.AgentSendsWakeUps ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
 
-    private bool IsAgentRunning => record.Agent is var (pid, start) && pid != 0 && ProcFs.GetStartTicks(pid) == start;
-
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 
     /// <summary>Runs until the agent is gone and nothing is left to guard, or until another guard takes over.</summary>
@@ -148,7 +146,7 @@ internal sealed class GuardLoop(
     /// </remarks>
     private bool TryResetBeforeExit()
     {
-        if (!server.IsEmpty() || IsAgentRunning || record.GuardPid != Environment.ProcessId)
+        if (!server.IsEmpty() || record.IsAgentRunning || record.GuardPid != Environment.ProcessId)
         {
             return false;
         }
@@ -189,7 +187,7 @@ internal sealed class GuardLoop(
     /// </summary>
     private bool CheckAgentIsGone()
     {
-        _checksWithoutAgent = IsAgentRunning ? 0 : _checksWithoutAgent + 1;
+        _checksWithoutAgent = record.IsAgentRunning ? 0 : _checksWithoutAgent + 1;
         return _checksWithoutAgent >= ChecksWithoutAgentBeforeExit;
     }
 }

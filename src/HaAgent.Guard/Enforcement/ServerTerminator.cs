@@ -70,7 +70,13 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
     {
         if (IsTerminating)
         {
-            log.LogTerminated(record.GetDataDirectory(), _wasKilled, _delayAfterDeadline, elapsed: Now - _startedAt);
+            log.LogTerminated(
+                record.GetDataDirectory(),
+                _wasKilled,
+                record.IsAgentRunning,
+                _delayAfterDeadline,
+                elapsed: Now - _startedAt
+            );
         }
 
         (IsTerminating, _wasKilled, _hasLoggedSurvivors, _delayAfterDeadline) = (false, false, false, null);

@@ -25,7 +25,7 @@ public sealed class GuardLoopTests : GuardLoopTestBase
         Assert.Equal(0, _allocatedBytes);
         Assert.Matches(
             @"the lease was not renewed in time, .* was (killed|stopped) "
-                + @"\(.*begun \d+ ms after the deadline, gone after \d+ ms\)",
+                + @"\(.*begun \d+ ms after the deadline, gone after \d+ ms\): the agent was suspended",
             LogText
         );
     }
@@ -57,6 +57,8 @@ public sealed class GuardLoopTests : GuardLoopTestBase
         Assert.True(server.WaitForExit(WaitTimeout));
         AssertGuardExits();
         Assert.Equal(1, CountLogLines("gone after"));
+        Assert.Equal(0, _allocatedBytes);
+        Assert.Matches("haagent exited or was killed .* such as Patroni.* \"haagentctl pause --wait\"\n", LogText);
     }
 
     [Fact]
