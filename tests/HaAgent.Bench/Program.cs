@@ -3,7 +3,6 @@ using HaAgent.Bench;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Footprint;
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
@@ -24,11 +23,8 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
 {
     var repository = AgentBinaries.RepositoryDirectory
         ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
-    using var directory = TempDirectory.Create("patroni");
     var haAgent = await MeasuredAgent.FindHaAgentAsync();
-    var patroni = options.SkipPatroni
-        ? null
-        : await PatroniInstallation.UnpackAsync(directory, repository).WaitAsync(cancellationToken);
+    var patroni = options.SkipPatroni ? null : await MeasuredAgent.FindPatroniAsync().WaitAsync(cancellationToken);
     MeasuredAgent[] agents = patroni is null ? [haAgent] : [haAgent, patroni];
     var report =
         options.Benchmark == BenchmarkOptions.Footprint

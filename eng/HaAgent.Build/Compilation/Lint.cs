@@ -7,7 +7,7 @@ namespace HaAgent.Build.Compilation;
 internal static class Lint
 {
     private static readonly string[] RestoreTools = ["tool", "restore"];
-    private static readonly string[] ShellScripts = ["build.sh", ".ci/run", "tests/HaAgent.Bench/patroni.sh"];
+    private static readonly string[] ShellScripts = ["build.sh", ".ci/run", "tests/HaAgent.Testing/Patroni/unpack.sh"];
 
     public static async Task FormatAsync(CancellationToken cancellation)
     {

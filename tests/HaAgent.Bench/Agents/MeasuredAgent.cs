@@ -1,4 +1,5 @@
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Patroni;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench.Agents;
@@ -18,7 +19,7 @@ internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
             Scope = "bench",
             UseWitness = false,
             AgentProgram = Program,
-            Password = "bench", // Patroni fails on the non-ASCII default password
+            Password = PatroniInstallation.SuperuserPassword,
             TtlSeconds = 30,
             LoopWaitSeconds = 10,
             RetryTimeoutSeconds = 10,
@@ -27,7 +28,23 @@ internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
     public static async Task<MeasuredAgent> FindHaAgentAsync() =>
         new(await ReadVersionAsync(AgentBinaries.Agent), Program: null, AgentBinaries.Ctl);
 
+    /// <summary>Returns the newest Patroni, or prints the reason and returns null if it is unavailable.</summary>
+    public static async Task<MeasuredAgent?> FindPatroniAsync()
+    {
+        try
+        {
+            var patroni = await PatroniInstallation.GetAsync(PatroniRelease.Newest);
+            var version = await ReadVersionAsync(patroni.Agent);
+            return new(version.Replace("patroni", "Patroni", StringComparison.Ordinal), patroni.Agent, patroni.Ctl);
+        }
+        catch (PatroniUnavailableException e)
+        {
+            Console.WriteLine($"Skipping Patroni: {e.Message}");
+            return null;
+        }
+    }
+
     /// <summary>Returns what the program prints for <c>--version</c>.</summary>
-    public static async Task<string> ReadVersionAsync(string program) =>
+    private static async Task<string> ReadVersionAsync(string program) =>
         (await CommandRunner.RunAsync(program, ["--version"], TimeSpan.FromMinutes(1))).EnsureSuccess().Out.Trim();
 }

@@ -14,7 +14,6 @@ public sealed partial class TestNode : IAsyncDisposable
 {
     private readonly List<ChildProcess> _runs = [];
     private readonly AgentBlocker? _blocker;
-    private readonly string? _program;
 
     /// <summary>Writes the configuration file. The agent is not started.</summary>
     /// <param name="canBeBlocked">
@@ -28,7 +27,7 @@ public sealed partial class TestNode : IAsyncDisposable
         string? program = null
     )
     {
-        _program = program;
+        AgentProgram = program;
         Configuration = configuration;
         RootDirectory = directory;
         _blocker = canBeBlocked ? new AgentBlocker(directory) : null;
@@ -42,6 +41,11 @@ public sealed partial class TestNode : IAsyncDisposable
     /// The directory that holds the configuration file, the data directory and the logs of this node.
     /// </summary>
     public string RootDirectory { get; }
+
+    /// <summary>
+    /// The executable of another agent, such as Patroni, or null for HaAgent. A change applies to the next start.
+    /// </summary>
+    public string? AgentProgram { get; set; }
 
     public string Name => Configuration.Name;
     public string DataDirectory => Configuration.DataDirectory;
@@ -111,7 +115,7 @@ public sealed partial class TestNode : IAsyncDisposable
         _blocker?.Prepare(LogFile);
         _runs.Add(
             ChildProcess.Start(
-                new ChildProcessSpec(_blocker?.Program ?? _program ?? AgentBinaries.Agent, [ConfigurationFile])
+                new ChildProcessSpec(_blocker?.Program ?? AgentProgram ?? AgentBinaries.Agent, [ConfigurationFile])
                 {
                     LogFile = LogFile,
                     OutputPipe = _blocker?.LogPipe,
@@ -146,12 +150,19 @@ public sealed partial class TestNode : IAsyncDisposable
     {
         // Suspend the agent first, or it would start a new guard.
         Agent.Send(Signal.Stop);
-        LinuxProcesses.KillAll(() => [.. LinuxProcesses.FindByWorkingDirectory(RootDirectory).Where(IsGuard)]);
+        LinuxProcesses.KillAll(FindGuards);
         await Agent.KillAsync();
-
-        bool IsGuard(LinuxProcess process) =>
-            process.Title.Contains($" guard {Configuration.RunDirectory}/", StringComparison.Ordinal);
     }
+
+    /// <summary>Returns the lease guard processes of this node.</summary>
+    public IReadOnlyList<LinuxProcess> FindGuards() =>
+        [
+            .. LinuxProcesses
+                .FindByWorkingDirectory(RootDirectory)
+                .Where(process =>
+                    process.Title.Contains($" guard {Configuration.RunDirectory}/", StringComparison.Ordinal)
+                ),
+        ];
 
     /// <summary>Simulates a crash of PostgreSQL by killing all of its processes. The agent keeps running.</summary>
     public void KillPostgres() => LinuxProcesses.KillAll(GetPostgresProcesses);

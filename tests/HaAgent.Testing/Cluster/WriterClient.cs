@@ -18,6 +18,7 @@ public sealed class WriterClient : IAsyncDisposable
     private readonly bool _waitsForPromotion;
     private Task _writeLoop = Task.CompletedTask;
     private long _lastId;
+    private int _failureCount;
     private string _lastFailure = "";
     private string _firstFailure = "";
 
@@ -74,6 +75,9 @@ public sealed class WriterClient : IAsyncDisposable
             }
         }
     }
+
+    /// <summary>The number of failed writes and connection attempts since the first acknowledged commit.</summary>
+    public int FailureCount => Volatile.Read(ref _failureCount);
 
     public IReadOnlyList<AcknowledgedRow> AcknowledgedRows
     {
@@ -255,6 +259,7 @@ public sealed class WriterClient : IAsyncDisposable
         lock (_lock)
         {
             _lastFailure = e.Message;
+            _failureCount += _rows.Count > 0 ? 1 : 0;
             if (_rows.Count > 0 && _firstFailure.Length == 0)
             {
                 _firstFailure = $"after {_rows.Count} rows: {e.Message}";
