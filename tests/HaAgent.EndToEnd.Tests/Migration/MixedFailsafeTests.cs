@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Patroni;
+
+namespace HaAgent.EndToEnd.Tests.Migration;
+
+public class NewestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Newest);
+
+public class OldestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Oldest);
+
+/// <summary>Tests that each agent acknowledges a leader that runs the other agent while etcd is unavailable.</summary>
+public abstract class MixedFailsafeTests(PatroniRelease release) : MixedClusterTestBase(release)
+{
+    [Fact]
+    public async Task KeepsEitherPrimaryWritable_WhileEtcdIsDown()
+    {
+        var first = await StartAsync(new JsonObject { ["failsafe_mode"] = true }, Product.HaAgent, Product.Patroni);
+        var second = Cluster.Nodes[1];
+        await using var writer = await StartWriterAsync();
+
+        await AssertSurvivesOutageAsync(first, writer);
+        await SwitchOverAsync(Product.HaAgent, second);
+        await AssertSurvivesOutageAsync(second, writer);
+        await SwitchOverAsync(Product.Patroni, first);
+
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    private async Task AssertSurvivesOutageAsync(TestNode leader, WriterClient writer)
+    {
+        await Eventually.HoldsAsync("the leader has read /failsafe with both members", StepTimeout, async () =>
+            await leader.Rest.GetAsync("/failsafe") is { StatusCode: 200, Json: JsonObject { Count: 2 } }
+        );
+        await writer.WaitForCommitAsync(StepTimeout);
+        var failuresBefore = writer.FailureCount;
+
+        await Cluster.Etcd.KillAllAsync();
+        await Eventually.WaitUntilElapsedAsync(TimeProvider.System.GetTimestamp(), Ttl);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Cluster.Etcd.StartAll();
+        await Cluster.Etcd.WaitUntilHealthyAsync();
+        await Cluster.WaitForCyclesAsync(3, StepTimeout);
+
+        await AssertWritableAsync(leader.Name);
+        Assert.Equal(failuresBefore, writer.FailureCount);
+    }
+}
