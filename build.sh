@@ -76,6 +76,10 @@ find_missing_packages() {
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;
     'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
   esac
+  case "$* " in
+    *' --help '* | *' -h '*) ;;
+    'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/lib/python3/dist-packages/material ;;
+  esac
 }
 
 # Runs in a subshell, so that the trap removes the temporary files as soon as the installation has ended.

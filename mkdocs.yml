@@ -20,11 +20,11 @@ theme:
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
-      primary: blue grey
+      primary: indigo
       toggle: { icon: material/weather-night, name: Switch to dark mode }
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
-      primary: blue grey
+      primary: indigo
       toggle: { icon: material/weather-sunny, name: Switch to light mode }
 
 extra_css:
@@ -41,6 +41,7 @@ markdown_extensions:
 nav:
   - Home: README.md
   - Get started:
+      - Overview: overview.md
       - Installation: installation.md
       - Tutorial: tutorial.md
       - Migrate from Patroni: migration.md

@@ -51,6 +51,8 @@ internal static class BuildCommandLine
                 .WithAction(_ => CoverageReport.WriteAsync(cancellation)),
             CreateVerb("publish", "Compile the native programs into artifacts/publish.")
                 .WithAction(_ => NativePrograms.PublishAsync(idlePriority: false, cancellation)),
+            CreateVerb("docs", "Build the documentation site into artifacts/site.")
+                .WithAction(_ => DocumentationSite.BuildAsync(cancellation)),
             CreateVerb("decisions", "Regenerate docs/decisions.md.").WithAction(_ => suites.WriteDecisionsAsync()),
             CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
             CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),

@@ -60,6 +60,8 @@ internal sealed class TierVerbs
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
         Add("mutants", after: ["publish"], TestMutantsAsync);
         AddTests("simulation", after: ["mutants"], Suites.FullSimulation with { IdlePriority = true });
+
+        Add("docs", after: [], () => DocumentationSite.BuildAsync(_cancellation));
         return RunAsync();
     }
 
