@@ -75,6 +75,23 @@ public partial class DocumentationTests
         Findings.AssertNone(cited.Except(methods), "docs/invariants.md names tests that do not exist.");
     }
 
+    [Fact]
+    public void TroubleshootingQuotesOnlyExistingMessages()
+    {
+        var sources = SourceFile.All.Where(file => file.IsProduct).ToList();
+        var quoted = Symptom()
+            .Matches(ReadPage("troubleshooting.md"))
+            .SelectMany(symptom => symptom.Value.Split('`').Where((_, index) => index % 2 == 1))
+            .SelectMany(message => message.Split("..."))
+            .ToList();
+
+        Assert.NotEmpty(quoted);
+        Findings.AssertNone(
+            quoted.Where(text => !sources.Exists(file => file.Text.Contains(text, StringComparison.Ordinal))),
+            "docs/troubleshooting.md quotes messages that no program prints."
+        );
+    }
+
     private static string ReadPage(string name) => File.ReadAllText(Path.Join(Repository.Root, "docs", name));
 
     private static IEnumerable<string> QualifiedMethodNames(SourceFile file) =>
@@ -98,6 +115,9 @@ public partial class DocumentationTests
 
     [GeneratedRegex(@"(?m)^\| (?<id>[SL]\d) \|.*")]
     private static partial Regex InvariantRow();
+
+    [GeneratedRegex(@"(?m)^- \*\*.*?\*\*")]
+    private static partial Regex Symptom();
 
     [GeneratedRegex(@"`(?<name>\w+\.\w+)`")]
     private static partial Regex TestName();
