@@ -5,7 +5,7 @@ namespace HaAgent.Core.Settings;
 
 /// <summary>The effective settings that the decision rules use, after defaults and limits are applied.</summary>
 /// <remarks>
-/// <see cref="HaSettingsReader"/> builds them. docs/configuration-files.md lists the defaults and limits.
+/// <see cref="HaSettingsReader"/> builds them. docs/settings.md lists the defaults and limits.
 /// </remarks>
 public sealed record HaSettings
 {

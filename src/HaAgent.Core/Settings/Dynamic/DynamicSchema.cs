@@ -7,7 +7,7 @@ using static HaAgent.Core.Settings.Dynamic.SettingConstraint;
 namespace HaAgent.Core.Settings.Dynamic;
 
 /// <summary>The type and the bounds of every setting in the dynamic configuration. Unknown keys are allowed.</summary>
-/// <remarks>docs/configuration-files.md has the same table for operators.</remarks>
+/// <remarks>docs/settings.md has the same limits for operators.</remarks>
 internal static partial class DynamicSchema
 {
     /// <summary>PostgreSQL's <c>MAX_BACKENDS</c>.</summary>
