@@ -38,7 +38,7 @@ need() {
 need_postgresql() {
   local major
   [[ -z ${HAAGENT_TEST_PG_BIN:-} ]] || return 0
-  for major in 13 14 15 16 17 18; do
+  for major in 13 14 15 16 17 18 19; do
     [[ ! -x /usr/lib/postgresql/$major/bin/postgres ]] || return 0
   done
   missing+=(postgresql)
@@ -78,6 +78,7 @@ find_missing_packages() {
   esac
   case "$* " in
     *' --help '* | *' -h '*) ;;
+    'test --all '* | 'postgres '*) need patchelf patchelf ;;&
     'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/lib/python3/dist-packages/material ;;
   esac
 }

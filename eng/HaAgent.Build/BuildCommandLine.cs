@@ -98,7 +98,7 @@ internal static class BuildCommandLine
     {
         var majors = new Argument<int[]>("major") { Description = "The default is every supported version." };
         majors.AcceptOnlyFromAmong([.. PostgresVersions.Supported.Select(major => $"{major}")]);
-        var command = CreateVerb("postgres", "Test with other PostgreSQL versions. micromamba downloads missing ones.");
+        var command = CreateVerb("postgres", "Test with other PostgreSQL versions. Missing ones are downloaded.");
         command.Add(majors);
         return command.WithAction(result => suites.PostgresAsync(result.GetValue(majors) ?? []));
     }

@@ -6,14 +6,17 @@ namespace HaAgent.Build.Servers;
 /// <summary>Provides the supported major versions of PostgreSQL.</summary>
 internal static class PostgresVersions
 {
+    /// <summary>Newer versions are not on conda-forge yet, and come from Debian unstable or experimental.</summary>
+    private const int NewestOnCondaForge = 18;
+
     /// <summary>
     /// The download directory. It is outside the repository, because the postgres user must be able to read it.
     /// </summary>
     private static readonly string Downloads = $"/var/tmp/haagent-postgresql-{Environment.UserName}";
 
-    public static IReadOnlyList<int> Supported { get; } = [13, 14, 15, 16, 17, 18];
+    public static IReadOnlyList<int> Supported { get; } = [13, 14, 15, 16, 17, 18, 19];
 
-    /// <summary>Returns the Debian installation of a version, or else downloads the conda-forge build once.</summary>
+    /// <summary>Returns the Debian installation of a version, or else downloads the version once.</summary>
     /// <exception cref="BuildException">The version is not installed and cannot be downloaded.</exception>
     public static async Task<ServerInstallation> GetAsync(int major, CancellationToken cancellation)
     {
@@ -26,13 +29,50 @@ internal static class PostgresVersions
 
         var prefix = Path.Join(Downloads, $"{major}");
         var completed = Path.Join(prefix, ".completed");
+        var isFromDebian = major > NewestOnCondaForge;
         if (!File.Exists(completed))
         {
-            await DownloadAsync(major, prefix, cancellation);
+            await (
+                isFromDebian ? UnpackAsync(major, prefix, cancellation) : DownloadAsync(major, prefix, cancellation)
+            );
             await File.WriteAllTextAsync(completed, "", cancellation);
         }
 
-        return new ServerInstallation(name, Path.Join(prefix, "bin"));
+        return new ServerInstallation(name, Path.Join(prefix, isFromDebian ? installed : "bin"));
+    }
+
+    /// <summary>
+    /// Unpacks Debian's package with all of its dependencies. The executables need a newer C library than the host may
+    /// have, so they are changed to use the unpacked dynamic linker and libraries.
+    /// </summary>
+    private static async Task UnpackAsync(int major, string prefix, CancellationToken cancellation)
+    {
+        Paths.DeleteDirectory(prefix);
+        Directory.CreateDirectory(prefix);
+        await using var scope = new ProcessScope();
+        var archive = new DebianArchive(scope, cancellation);
+        await archive.UpdateAsync("sid", "experimental");
+
+        // Only PostgreSQL comes from experimental, whose other packages often cannot be installed together.
+        var preferences = Path.Join(scope.Directory, "preferences");
+        var pin = $"Package: src:postgresql-{major}\nPin: release a=experimental\nPin-Priority: 500\n";
+        await File.WriteAllTextAsync(preferences, pin, cancellation);
+        await archive.UnpackAsync(
+            prefix,
+            "install",
+            "--download-only",
+            "--yes",
+            "--no-install-recommends",
+            $"--option=Dir::Etc::Preferences={preferences}",
+            $"postgresql-{major}"
+        );
+        var libraries = Path.Join(prefix, "usr/lib/x86_64-linux-gnu");
+        foreach (var program in Directory.GetFiles(Path.Join(prefix, $"usr/lib/postgresql/{major}/bin")))
+        {
+            var linker = Path.Join(libraries, "ld-linux-x86-64.so.2");
+            await archive.RunAsync("patchelf", ["--set-interpreter", linker, program]);
+            await archive.RunAsync("patchelf", ["--force-rpath", "--set-rpath", libraries, program]);
+        }
     }
 
     private static async Task DownloadAsync(int major, string prefix, CancellationToken cancellation)

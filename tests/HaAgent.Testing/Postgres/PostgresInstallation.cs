@@ -10,7 +10,7 @@ public static partial class PostgresInstallation
 {
     private const string DebianRoot = "/usr/lib/postgresql";
     private const int OldestSupported = 13;
-    private const int NewestSupported = 18;
+    private const int NewestSupported = 19;
 
     private static readonly Lazy<int> MajorVersion = new(ReadMajorVersion);
 
