@@ -50,7 +50,6 @@ postgresql:
   bin_dir: /usr/lib/postgresql/15/bin
   pgpass: /run/haagent/pgpass
   use_unix_socket: true
-  use_unix_socket_repl: true
   authentication:
     superuser:
       username: postgres
@@ -73,6 +72,5 @@ postgresql:
     ssl_key_file: /etc/haagent/tls/node.key
   pg_hba:                     # set here, so that the dynamic configuration cannot replace it
     - local all postgres scram-sha-256
-    - local replication replicator scram-sha-256
     - hostssl replication replicator 10.0.0.0/24 scram-sha-256
     - hostssl all all 10.0.0.0/24 scram-sha-256

@@ -144,7 +144,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         var server = new LocalPostgresServer(
             new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
         );
-        foreach (var tool in await OrphanedTools.KillAllAsync(options.DataDirectory, clock))
+        foreach (var tool in await OrphanedTools.KillAllAsync(options, clock))
         {
             PgLog.OrphanedToolKilled(log, tool);
         }
@@ -153,6 +153,11 @@ public sealed class LocalPostgresServer : IPostgresServer
         if (await server._context.Postmaster.KillOrphanedBackendsAsync() is > 0 and var orphanCount)
         {
             PgLog.OrphanedBackendsKilled(log, orphanCount);
+        }
+
+        if (await server._context.Binary.GetInfoAsync(CancellationToken.None) is { Warning: { } warning })
+        {
+            server._context.Warn(warning);
         }
 
         await server._catalogs.LoadAsync();

@@ -44,6 +44,23 @@ internal static class WriteGate
         return precedingStep ?? StartAsStandbyIfUnproven(view, end);
     }
 
+    /// <summary>
+    /// Checks a restored backup whose node holds the lock. Its recovery can take hours, and the other members must not
+    /// wait for a server that cannot be promoted afterwards.
+    /// </summary>
+    /// <returns>Null if the server may start as a standby under the lock; otherwise what to do instead.</returns>
+    public static Decision? CheckRestoredBackup(NodeView view)
+    {
+        if (Eligibility.IsManualFailoverCandidate(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover)
+        {
+            return null;
+        }
+
+        return view.Directory()?.WalEnd is null
+            ? new Wait(ReasonId.ReadingWalEnd)
+            : ReleaseLockIfIneligible(view, Eligibility.CheckData(view));
+    }
+
     /// <summary>Checks a replica whose node holds the lock.</summary>
     /// <returns>Null if the server may be promoted; otherwise what to do instead.</returns>
     public static Decision? CheckBeforePromotion(NodeView view)

@@ -350,11 +350,15 @@ internal static class RepairRules
     }
 
     /// <summary>
-    /// Returns whether the control file shows a clean shutdown or a standby, so that no crash recovery is pending.
+    /// Returns whether no crash recovery is pending: the control file shows a clean shutdown or a standby, or the
+    /// directory is a restored backup, whose control file was copied from a running server.
     /// </summary>
     private static bool HasConsistentControlFile(NodeView view) =>
         view.Directory()
-            is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };
+            is { HasBackupLabel: true }
+                or {
+                    State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery
+                };
 
     /// <summary>Returns whether the server was a primary with the same timeline ID as the leader.</summary>
     /// <remarks>Two servers that were promoted independently might have chosen the same ID.</remarks>

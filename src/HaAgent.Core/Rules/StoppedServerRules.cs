@@ -41,6 +41,7 @@ internal static class StoppedServerRules
             FailOverAfterCrash
         ),
         new("X40", "Start the leader's server as primary if it passes the write gate.", StartAsPrimary),
+        new("X42", "Release the leader lock if the data directory is an outdated backup.", ReleaseIfRestored),
         new(
             "X45",
             "Start the leader's server as a standby if it was one, so that it can be promoted.",
@@ -136,6 +137,9 @@ internal static class StoppedServerRules
         var reason = new Reason(ReasonId.RestartAfterCrash, new Facts { Text = label });
         return JobDecisions.StartPrimary(view, timeout, label, reason);
     }
+
+    private static Decision? ReleaseIfRestored(NodeView view) =>
+        view.HasLease() && view.Directory() is { HasBackupLabel: true } ? WriteGate.CheckRestoredBackup(view) : null;
 
     private static Decision? StartLeaderAsStandby(NodeView view)
     {

@@ -89,6 +89,7 @@ public abstract record DataDirectory
         /// <summary>
         /// The end of the WAL in <c>pg_wal</c> on the newest timeline, including an incomplete last record. Null unless
         /// the WAL was read while no server was running; <see cref="WalPosition.Unknown"/> if there is no readable WAL.
+        /// For a restored backup without WAL, it is the position of the backup's checkpoint.
         /// </summary>
         public WalPosition? WalEnd { get; init; }
 

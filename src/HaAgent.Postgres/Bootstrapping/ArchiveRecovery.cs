@@ -1,3 +1,4 @@
+using HaAgent.Core.Formats;
 using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
 using HaAgent.Postgres.ConfigFiles;
@@ -14,9 +15,9 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// then shuts the server down cleanly.
 /// </summary>
 /// <remarks>
-/// No client can connect during the recovery: hot standby is off, and the server does not listen on TCP. The server is
-/// a child of the agent and is killed if the bootstrap is canceled. If the agent dies, the next agent process finds the
-/// server by the environment variable <see cref="OrphanedTools.MarkerVariable"/> and kills the server.
+/// If the recovery pauses at its target, the server is a hot standby, so that the operator can inspect the data and end
+/// the pause. Otherwise no client can connect. The server is a child of the agent and is killed if the bootstrap is
+/// canceled. If the agent dies, the next agent process kills the server as one of the <see cref="OrphanedTools"/>.
 /// </remarks>
 internal sealed class ArchiveRecovery(ServerContext context)
 {
@@ -27,6 +28,20 @@ internal sealed class ArchiveRecovery(ServerContext context)
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>The time for the operator's <c>pg_promote()</c> or <c>pg_ctl promote</c> to see its success.</summary>
+    private static readonly TimeSpan PromotionGrace = TimeSpan.FromSeconds(1);
+
+    /// <summary>The beginnings of PostgreSQL's messages about where and why the recovery stopped.</summary>
+    private static readonly string[] StopMessages =
+    [
+        "recovery stopping ",
+        "redo done at ",
+        "last completed transaction was at ",
+        "hot standby is not possible ",
+    ];
+
+    private volatile bool _isPaused;
 
     /// <summary>Runs the recovery.</summary>
     /// <param name="recoverySettings">The recovery settings.</param>
@@ -45,13 +60,17 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var signalFile = Path.Combine(context.DataDirectory, "recovery.signal");
         AtomicFile.Write(signalFile, "", AtomicFile.GetDefaultMode(signalFile, context.DataDirectory));
         var environment = context.BuildServerEnvironment();
-        environment[OrphanedTools.MarkerVariable] = context.DataDirectory;
+        OrphanedTools.Mark(environment, context.Options);
+        var pauses = RecoveryTarget.Pauses(recoverySettings);
         var command = new Command(
             plan.Configuration.GetToolPath("postgres"),
             [
                 .. context.Files.BuildCommandLine(plan),
-                "--hot_standby=off",
-                "--listen_addresses=",
+                .. pauses
+                    ? await GetHotStandbyArgumentsAsync(plan, cancellationToken)
+                    : ["--hot_standby=off", "--listen_addresses="],
+                "--lc_messages=C",
+                "--log_min_messages=warning",
                 "--logging_collector=off",
                 "--log_destination=stderr",
                 .. recoverySettings.Select(setting => $"--{setting.Key}={setting.Value}"),
@@ -59,6 +78,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
         )
         {
             Environment = environment,
+            OnErrorLine = ReportServerMessage,
         };
         PgLog.RecoveryStarted(context.Log, context.DataDirectory);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -82,13 +102,50 @@ internal sealed class ArchiveRecovery(ServerContext context)
             await ((Task)serverExit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             // Kill any processes left by restore_command.
-            await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
+            await OrphanedTools.KillAllAsync(context.Options, context.Clock);
 
             // Wait until the agent has recorded the exit. Otherwise the next start could treat this server as still
             // running.
             await context.Postmaster.Exited;
         }
     }
+
+    /// <summary>A hot standby needs limits at least as high as those of the server that was backed up.</summary>
+    private async Task<List<string>> GetHotStandbyArgumentsAsync(FilePlan plan, CancellationToken cancellationToken)
+    {
+        var limits = await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
+        return
+        [
+            "--hot_standby=on",
+            .. limits
+                .Where(limit => limit.Value > ValueParsers.ParseInteger(plan.Parameters.Values[limit.Key]))
+                .Select(limit => $"--{limit.Key}={limit.Value}"),
+        ];
+    }
+
+    private void ReportServerMessage(string line)
+    {
+        foreach (var start in StopMessages.Select(text => line.IndexOf(text, StringComparison.Ordinal)))
+        {
+            if (start >= 0)
+            {
+                PgLog.RecoveryStopped(context.Log, line[start..]);
+            }
+        }
+
+        if (line.Contains("pausing at the end of recovery", StringComparison.Ordinal))
+        {
+            _isPaused = true;
+            PgLog.RecoveryPaused(context.Log, context.DataDirectory);
+        }
+    }
+
+    /// <summary>A hot standby reports "ready" too, so the control file must confirm the promotion.</summary>
+    private int? FindPromotedPostmaster() =>
+        PostmasterPidFile.TryRead(context.DataDirectory) is { Status: PostmasterStatus.Ready, Pid: var pid }
+        && PgControlFile.Read(context.DataDirectory).State == ControlState.InProduction
+            ? pid
+            : null;
 
     /// <summary>Waits for the end of recovery, then requests a fast shutdown.</summary>
     /// <returns>True if the shutdown was requested. False if the server exited first.</returns>
@@ -97,14 +154,19 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var loggedAt = context.Now;
         while (!serverExit.IsCompleted)
         {
-            // Without hot standby, the server reports "ready" only when it accepts writes.
-            if (PostmasterPidFile.TryRead(context.DataDirectory) is { Status: PostmasterStatus.Ready, Pid: var pid })
+            if (FindPromotedPostmaster() is { } pid)
             {
                 using var postmaster = PidFd.TryOpen(pid);
+                await Task.Delay(_isPaused ? PromotionGrace : TimeSpan.Zero, context.Clock);
                 return postmaster?.Send(PidFd.SigInt) == true;
             }
 
-            if (context.Now - loggedAt >= LogInterval)
+            if (context.Now - loggedAt >= LogInterval && _isPaused)
+            {
+                loggedAt = context.Now;
+                PgLog.RecoveryPaused(context.Log, context.DataDirectory);
+            }
+            else if (context.Now - loggedAt >= LogInterval)
             {
                 loggedAt = context.Now;
                 PgLog.RecoveryProgress(

@@ -180,12 +180,12 @@ internal sealed class ClusterBootstrapper(
             options.PassFile
         );
         environment["PGOPTIONS"] = SessionSettings.ForScript(context.Binary.LastVersion).ToStartupOptions();
-        var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connectionString])
-        {
-            Environment = environment,
-            UseCLocale = false,
-        };
-        var result = await context.Runner.RunAsync(command, ScriptTimeout, cancellationToken);
+        var result = await new CustomCommandRunner(context).RunAsync(
+            [.. options.PostBootstrap, connectionString],
+            environment,
+            ScriptTimeout,
+            cancellationToken
+        );
         return result.Succeeded
             ? null
             : $"bootstrap.post_bootstrap ({options.PostBootstrap[0]}): {result.ErrorSummary}";

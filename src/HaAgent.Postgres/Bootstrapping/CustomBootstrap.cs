@@ -13,9 +13,8 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// example a command that restores a backup.
 /// </summary>
 /// <remarks>
-/// As with initdb, the result is a cleanly shut down primary. No client has connected to it, and the configured
-/// superuser can log in. If the backup needed archive recovery, WAL has been replayed to the recovery target, and a new
-/// timeline has begun.
+/// As with initdb, the result is a cleanly shut down primary. The configured superuser can log in. If the
+/// backup needed archive recovery, WAL has been replayed to the recovery target, and a new timeline has begun.
 /// </remarks>
 internal sealed class CustomBootstrap(
     ServerContext context,
@@ -25,7 +24,6 @@ internal sealed class CustomBootstrap(
 )
 {
     private readonly DataDirectoryCommand _command = new(context, directoryManager);
-    private readonly ArchiveRecovery _recovery = new(context);
 
     public Task<StepResult> InitializeAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, $"bootstrap.{method.Name}", () => CreateOrCleanUpAsync(method, cancellationToken));
@@ -40,6 +38,7 @@ internal sealed class CustomBootstrap(
             return problem;
         }
 
+        var wasMissing = !Directory.Exists(context.DataDirectory);
         try
         {
             problem = await StepRunner.TryAsync(() => RestoreAndRecoverAsync(method, cancellationToken));
@@ -47,7 +46,7 @@ internal sealed class CustomBootstrap(
         catch (OperationCanceledException)
         {
             await context.Postmaster.Exited;
-            directoryManager.CleanUpFailedCreation();
+            CleanUp(wasMissing);
             throw;
         }
 
@@ -58,9 +57,19 @@ internal sealed class CustomBootstrap(
             return null;
         }
 
-        directoryManager.CleanUpFailedCreation();
+        CleanUp(wasMissing);
         return $"{problem}. The incomplete data directory was removed. "
             + $"Correct bootstrap.{method.Name} or its backup, then start the agent again";
+    }
+
+    /// <summary>Leaves the data directory as it was found, so that the next attempt has the same conditions.</summary>
+    private void CleanUp(bool wasMissing)
+    {
+        directoryManager.CleanUpFailedCreation();
+        if (wasMissing)
+        {
+            _ = directoryManager.TryRemoveEmptyDirectory();
+        }
     }
 
     private Task<string?> RunCommandAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
@@ -119,7 +128,8 @@ internal sealed class CustomBootstrap(
         );
         if (
             recoverySettings is not null
-            && await _recovery.RunAsync(plan, recoverySettings, cancellationToken) is { } recoveryProblem
+            && await new ArchiveRecovery(context).RunAsync(plan, recoverySettings, cancellationToken)
+                is { } recoveryProblem
         )
         {
             return $"the restored server did not reach the end of its recovery: {recoveryProblem}";

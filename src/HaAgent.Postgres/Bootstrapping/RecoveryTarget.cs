@@ -1,3 +1,4 @@
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
@@ -11,6 +12,18 @@ namespace HaAgent.Postgres.Bootstrapping;
 internal static class RecoveryTarget
 {
     private const string ActionParameter = "recovery_target_action";
+    private const string Pause = "pause";
+    private const string Promote = "promote";
+
+    /// <summary>The settings that define a recovery target. PostgreSQL allows at most one of them.</summary>
+    private static readonly string[] TargetParameters =
+    [
+        "recovery_target",
+        "recovery_target_lsn",
+        "recovery_target_name",
+        "recovery_target_time",
+        "recovery_target_xid",
+    ];
 
     /// <summary>Settings that are dropped: those that are obsolete, and those that apply only to a standby.</summary>
     private static readonly string[] IgnoredSettings =
@@ -27,7 +40,7 @@ internal static class RecoveryTarget
     /// <summary>
     /// Returns an error message if the method's <c>recovery_conf</c> cannot be used, or null if it is valid.
     /// </summary>
-    /// <remarks>This check runs before the restore, which can take hours.</remarks>
+    /// <remarks><c>--validate-config</c> runs this check, and so does a bootstrap before the restore.</remarks>
     public static string? Validate(BootstrapMethod method) =>
         Validate(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), $"bootstrap.{method.Name}.recovery_conf");
 
@@ -46,7 +59,7 @@ internal static class RecoveryTarget
     {
         if (method.RecoveryConf.Count > 0)
         {
-            return (BuildRecoverySettings(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf)), null);
+            return (BuildRecoverySettings(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), Promote), null);
         }
 
         if (!method.KeepsRecoveryConf)
@@ -74,18 +87,47 @@ internal static class RecoveryTarget
             existing[setting.Name] = setting.Value;
         }
 
-        return (BuildRecoverySettings(existing), Validate(existing, "the postgresql.auto.conf that the command wrote"));
+        // A backup tool relies on PostgreSQL's default. pgBackRest writes no action for --target-action=pause.
+        return (
+            BuildRecoverySettings(existing, defaultAction: Pause),
+            Validate(existing, "the postgresql.auto.conf that the command wrote")
+        );
     }
 
-    private static string? Validate(SortedDictionary<string, string> settings, string location) =>
-        settings.GetValueOrDefault(ActionParameter) is { } action && action != "promote"
-            ? $"{ActionParameter} = '{action}' in {location}: the new cluster would never become writable. Set it to 'promote', or leave it out"
-            : null;
+    /// <summary>Returns whether the result of <see cref="ReadSettings"/> makes the recovery pause.</summary>
+    public static bool Pauses(SortedDictionary<string, string> settings) =>
+        settings[ActionParameter] == Pause && GetTargets(settings).Count > 0;
 
-    /// <summary>
-    /// Returns the recovery settings that apply to a bootstrap, with the target action set to promote.
-    /// </summary>
-    private static SortedDictionary<string, string> BuildRecoverySettings(SortedDictionary<string, string> settings)
+    private static List<string> GetTargets(SortedDictionary<string, string> settings) =>
+        [.. TargetParameters.Where(name => settings.GetValueOrDefault(name) is { Length: > 0 })];
+
+    private static string? GetAction(SortedDictionary<string, string> settings) =>
+        settings.GetValueOrDefault(ActionParameter)?.ToLowerInvariant()
+        ?? ValueParsers.ParseBool(settings.GetValueOrDefault("pause_at_recovery_target")) switch
+        {
+            true => Pause,
+            false => Promote,
+            null => null,
+        };
+
+    private static string? Validate(SortedDictionary<string, string> settings, string location)
+    {
+        if (GetAction(settings) is { } action and not (Pause or Promote))
+        {
+            return $"{ActionParameter} = '{action}' in {location}: "
+                + "the new cluster would never become writable. Set it to 'promote' or 'pause'";
+        }
+
+        return GetTargets(settings) is { Count: > 1 } targets
+            ? $"{string.Join(" and ", targets)} in {location}: PostgreSQL allows only one recovery target. Remove the others"
+            : null;
+    }
+
+    /// <summary>Returns the recovery settings that apply to a bootstrap, which always include the action.</summary>
+    private static SortedDictionary<string, string> BuildRecoverySettings(
+        SortedDictionary<string, string> settings,
+        string defaultAction
+    )
     {
         var filtered = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (
@@ -98,7 +140,7 @@ internal static class RecoveryTarget
             filtered[name] = value;
         }
 
-        filtered[ActionParameter] = "promote";
+        filtered[ActionParameter] = GetAction(settings) ?? defaultAction;
         return filtered;
     }
 }

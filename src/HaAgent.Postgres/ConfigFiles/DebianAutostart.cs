@@ -77,7 +77,7 @@ internal static class DebianAutostart
             CultureInfo.InvariantCulture,
             out var major
         )
-        && major is >= PostgresVersion.OldestMajor and <= PostgresVersion.NewestMajor;
+        && major >= PostgresVersion.OldestMajor;
 
     /// <summary>
     /// Returns the first line that is not blank or a comment, as Debian's tools do. Returns <c>auto</c> if there is no

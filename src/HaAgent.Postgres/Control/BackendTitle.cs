@@ -1,6 +1,6 @@
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Classifies server processes by the process titles that PostgreSQL 13 to 18 set.</summary>
+/// <summary>Classifies server processes by the process titles that PostgreSQL 13 to 19 set.</summary>
 internal static class BackendTitle
 {
     private const string Prefix = "postgres: ";
@@ -36,6 +36,7 @@ internal static class BackendTitle
         "logical replication apply worker ",
         "logical replication parallel apply worker ",
         "logical replication tablesync worker ",
+        "logical replication sequencesync worker ",
         "checkpointer ",
     ];
 

@@ -15,6 +15,7 @@ internal sealed class DataDirectoryReader(
 )
 {
     public const string StandbySignal = "standby.signal";
+    public const string BackupLabel = "backup_label";
 
     public DataDirectory Read()
     {
@@ -59,7 +60,7 @@ internal sealed class DataDirectoryReader(
                 control.State,
                 control.Checkpoint,
                 HasStandbySignal: File.Exists(Path.Combine(path, StandbySignal)),
-                HasBackupLabel: File.Exists(Path.Combine(path, "backup_label")),
+                HasBackupLabel: File.Exists(Path.Combine(path, BackupLabel)),
                 IsUnfinished: creationMarker.Exists,
                 UnixFileSystem.GetIdentity(path)
             )

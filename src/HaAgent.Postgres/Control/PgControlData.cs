@@ -189,6 +189,9 @@ internal sealed class PgControlData(
 /// <summary>One record in the output of <c>pg_waldump</c>.</summary>
 internal readonly record struct WalRecord(string ResourceManager, Lsn Position, Lsn Previous, string Description)
 {
+    /// <summary>The total length in bytes, without padding and page headers. 0 if it is unknown.</summary>
+    public uint Length { get; init; }
+
     public bool IsShutdownCheckpoint =>
         ResourceManager == "XLOG" && Description.StartsWith("CHECKPOINT_SHUTDOWN", StringComparison.Ordinal);
 
@@ -218,9 +221,10 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
             )
             {
                 var index = line.IndexOf(" desc: ", StringComparison.Ordinal);
-                records.Add(
-                    new WalRecord(resourceManager, position, previous, index < 0 ? "" : line[(index + 7)..].Trim())
-                );
+                var description = index < 0 ? "" : line[(index + 7)..].Trim();
+                var lengths = ExtractBetween(line, "(rec/tot): ", ",") ?? "";
+                _ = uint.TryParse(lengths.Split('/')[^1], CultureInfo.InvariantCulture, out var length);
+                records.Add(new WalRecord(resourceManager, position, previous, description) { Length = length });
             }
         }
 

@@ -14,7 +14,8 @@ namespace HaAgent.Postgres.Control;
 /// The byte offsets from <c>catalog/pg_control.h</c> are unchanged since PostgreSQL 11: system_identifier 0,
 /// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.redo 40, checkPointCopy.ThisTimeLineID 48. The
 /// structure ends with a CRC-32C of all preceding bytes. The offset of the checksum depends on the version, so the
-/// parser tries every possible offset. A torn read is thus detected in any version.
+/// parser tries every possible offset. A torn read is thus detected in any version. The file of a future version is
+/// accepted if its checksum is correct and its fields are plausible.
 /// </remarks>
 internal sealed record PgControlFile(string SystemIdentifier, ControlState State, WalPosition Checkpoint)
 {
@@ -23,6 +24,7 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
     /// <summary>The redo pointer of the latest checkpoint, where crash recovery begins.</summary>
     public Lsn Redo { get; private init; }
 
+    private const uint OldestVersion = 1300;
     private const int MinStructureBytes = 200;
     private const int MaxStructureBytes = 512; // PostgreSQL keeps the structure within one disk sector.
 
@@ -55,10 +57,9 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
         }
 
         var version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
-        if (!CapabilityTable.IsSupportedControlFileVersion(version))
+        if (version < OldestVersion)
         {
-            problem =
-                $"control file version {version} is not one of PostgreSQL {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}";
+            problem = $"control file version {version} is older than that of PostgreSQL {PostgresVersion.OldestMajor}";
             return null;
         }
 
@@ -69,15 +70,23 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
             return null;
         }
 
-        problem = "";
         var timeline = new Timeline(BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]));
+        var checkpoint = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]));
+        var redo = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
+        if (!timeline.IsKnown || !redo.IsKnown || redo > checkpoint)
+        {
+            problem = $"control file version {version} has an unknown layout. Upgrade HaAgent";
+            return null;
+        }
+
+        problem = "";
         return new PgControlFile(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes).ToString(CultureInfo.InvariantCulture),
             (ControlState)state,
-            new WalPosition(timeline, new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])))
+            new WalPosition(timeline, checkpoint)
         )
         {
-            Redo = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..])),
+            Redo = redo,
         };
     }
 

@@ -51,5 +51,13 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
     }
 
     /// <param name="VersionText">The version in the format of <c>server_version</c>.</param>
-    internal sealed record BinaryInfo(string Path, DateTime Modified, PostgresVersion Version, string VersionText);
+    internal sealed record BinaryInfo(string Path, DateTime Modified, PostgresVersion Version, string VersionText)
+    {
+        /// <summary>The warning about an untested version, or null.</summary>
+        public string? Warning =>
+            Version.IsUntested
+                ? $"{Path} is PostgreSQL {Version.Major}, and this HaAgent was tested with versions {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}. "
+                    + "A crashed primary recovers in place instead of handing over. Upgrade HaAgent"
+                : null;
+    }
 }

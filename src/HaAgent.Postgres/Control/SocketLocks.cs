@@ -15,6 +15,7 @@ internal static class SocketLocks
 {
     private const string Prefix = ".s.PGSQL.";
     private const string Suffix = ".lock";
+    private const string DefaultDirectories = "/var/run/postgresql, /tmp";
 
     /// <summary>Removes all socket and lock files from a data directory in which no server is running.</summary>
     public static void RemoveFromDataDirectory(string dataDirectory)
@@ -26,8 +27,8 @@ internal static class SocketLocks
     }
 
     /// <summary>
-    /// Removes stale lock files before a server starts, and creates the agent's fallback socket directory if that
-    /// directory is used. Does nothing if a server is already running.
+    /// Removes stale lock files before a server starts, and creates any socket directory inside the data directory,
+    /// because the operator cannot create it in advance. Does nothing if a server is already running.
     /// </summary>
     /// <param name="socketDirectories">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
     public static void PrepareForStart(string? socketDirectories, int port, PostgresOptions options)
@@ -42,24 +43,20 @@ internal static class SocketLocks
         }
 
         RemoveFromDataDirectory(realPath);
-        foreach (
-            var configuredDirectory in socketDirectories is null
-                ? ["/var/run/postgresql", "/tmp"]
-                : SocketDirectories.Split(socketDirectories)
-        )
+        foreach (var directory in SocketDirectories.Resolve(socketDirectories ?? DefaultDirectories, realPath))
         {
-            var directory = Path.GetFullPath(configuredDirectory, realPath);
-            if (configuredDirectory == options.FallbackSocketDirectory)
+            if (
+                SocketDirectories.IsWithin(directory, realPath)
+                || SocketDirectories.IsWithin(directory, options.DataDirectory)
+            )
             {
                 UnixFileSystem.CreatePrivateDirectories(directory);
+                RemoveFromDataDirectory(directory);
+                continue;
             }
 
             var path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{port}{Suffix}"));
-            if (
-                !configuredDirectory.StartsWith('@')
-                && UnixFileSystem.IsReadable(path)
-                && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath])
-            )
+            if (UnixFileSystem.IsReadable(path) && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath]))
             {
                 File.Delete(path);
             }

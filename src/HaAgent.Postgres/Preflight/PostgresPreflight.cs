@@ -233,13 +233,13 @@ public static class PostgresPreflight
             return;
         }
 
-        if (!version.IsSupported)
+        if (version.Major < PostgresVersion.OldestMajor)
         {
             problems.Add(
                 new ConfigurationException(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
-                    $"contains PostgreSQL {version}; the supported versions are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
+                    $"contains PostgreSQL {version}; the oldest supported version is {PostgresVersion.OldestMajor}."
                 )
             );
         }

@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
+using HaAgent.Postgres.Bootstrapping;
 using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
-using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Preflight;
 
@@ -15,6 +17,8 @@ namespace HaAgent.Postgres.Preflight;
 /// </summary>
 public static class ServerDryRun
 {
+    private const string SocketSetting = "postgresql.parameters." + SocketDirectories.Parameter;
+
     private static readonly string[] ClientTlsFileOptions = ["sslcert", "sslkey", "sslrootcert", "sslcrl"];
 
     /// <summary>Returns one exception per problem found.</summary>
@@ -46,15 +50,31 @@ public static class ServerDryRun
         var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
         CheckDirectories(configuration, problems);
         CheckFiles(configuration, problems);
+        if (options.BootstrapMethod is { } method && RecoveryTarget.Validate(method) is { } recoveryProblem)
+        {
+            problems.Add(new ConfigurationException(recoveryProblem + "."));
+        }
+
         return problems;
     }
 
     /// <summary>Returns warnings about ignored settings, and about rules that would refuse other members.</summary>
     /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
-    public static IEnumerable<string> GetWarnings(PostgresOptions options, JsonObject dynamicConfig)
+    public static async Task<IEnumerable<string>> GetWarningsAsync(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
     {
         var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
         var warnings = configuration.Warnings.Concat(HbaCheck.GetWarnings(configuration));
+        var binary = new ServerBinary(new ProcessRunner(clock), () => configuration);
+        if (await binary.GetInfoAsync(cancellationToken) is { Warning: { } versionWarning })
+        {
+            warnings = warnings.Append(versionWarning + ".");
+        }
+
         if (options.DivergedWal.MaxSize > 0 && DivergedWalArchive.Locate(options) is null)
         {
             warnings = warnings.Append(DivergedWalArchive.NoLocationMessage + ".");
@@ -103,14 +123,30 @@ public static class ServerDryRun
         }
 
         var parameters = configuration.GetParameters(isPrimary: true);
+        var sockets = parameters.GetValueOrDefault(SocketDirectories.Parameter, "").Replace('\0', ' ');
+        var dataDirectory = UnixFileSystem.GetRealPath(localOptions.DataDirectory) ?? localOptions.DataDirectory;
+        foreach (var directory in SocketDirectories.Resolve(sockets, dataDirectory))
+        {
+            // The agent creates the data directory, its parents, and the socket directories in it.
+            var isCreatedByAgent =
+                SocketDirectories.IsWithin(dataDirectory, directory)
+                || SocketDirectories.IsWithin(directory, dataDirectory)
+                || SocketDirectories.IsWithin(directory, localOptions.DataDirectory);
+            if (!isCreatedByAgent)
+            {
+                RequireDirectory(SocketSetting, directory);
+            }
+        }
+
+        // PostgreSQL applies the limit to each path as it is written, and starts if it can create any of the sockets.
         if (
-            PostgresConnections.FindFirstSocketDirectory(
-                parameters.GetValueOrDefault("unix_socket_directories") ?? ""
-            ) is
-            { } socketDirectory
+            SocketDirectories.Split(sockets) is [_, ..] items
+            && items.TrueForAll(item => SocketDirectories.IsTooLong(item, localOptions.Port))
         )
         {
-            RequireDirectory("postgresql.parameters.unix_socket_directories", socketDirectory);
+            var remedy =
+                $"the path of the socket would be longer than {SocketDirectories.MaxPathBytes} bytes. Choose a shorter directory.";
+            AddIfNew(problems, SocketSetting, sockets, remedy);
         }
 
         // PostgreSQL creates its log directory, but not the parents of that directory.

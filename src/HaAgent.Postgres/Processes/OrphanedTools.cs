@@ -2,6 +2,7 @@ using System.Text;
 using HaAgent.Core.Model;
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Processes;
 
@@ -12,30 +13,44 @@ namespace HaAgent.Postgres.Processes;
 /// <remarks>
 /// A killed agent may leave initdb, pg_basebackup, pg_rewind or a custom command running. Only one agent at a time can
 /// hold the lock on the data directory, so these tools cannot belong to another running agent. The agent kills them
-/// first thing at startup, and again at other points, such as after each custom command.
+/// first thing at startup, and again at other points, such as after a failed custom command.
 /// </remarks>
 internal static class OrphanedTools
 {
     /// <summary>
-    /// The environment variable that marks a custom command as writing to a data directory. The value is the
-    /// directory's path. Child processes inherit the variable, so they can be found even after they are reparented.
+    /// The environment variable that marks a custom command as writing to a data directory. The value identifies one
+    /// run of the command. Child processes inherit the variable, so they can be found even after they are reparented.
     /// </summary>
-    public const string MarkerVariable = "HAAGENT_FILLS";
+    private const string MarkerVariable = "HAAGENT_FILLS";
 
     private static readonly string[] ToolNames = ["pg_basebackup", "pg_rewind", "initdb"];
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>
+    /// Marks the command that will get this environment, and all of its descendants, as tools. The mark is recorded in
+    /// a file, so that the next agent process knows it too. It replaces any earlier mark.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public static void Mark(Dictionary<string, string> environment, PostgresOptions options)
+    {
+        environment[MarkerVariable] = Guid.NewGuid().ToString("N");
+        GetMarkFile(options).Write(environment[MarkerVariable]);
+    }
+
+    /// <summary>Withdraws the mark, so that the remaining processes of the marked command are never killed.</summary>
+    public static void Unmark(PostgresOptions options) => GetMarkFile(options).Remove();
 
     /// <summary>Kills the tools and waits for them to exit.</summary>
     /// <returns>The name and PID of each killed process, for the log.</returns>
     /// <exception cref="IOException">
     /// A tool is stuck in the kernel and cannot be killed. The data directory must not be used until the tool exits.
     /// </exception>
-    public static async Task<IReadOnlyList<string>> KillAllAsync(string dataDirectory, TimeProvider clock)
+    public static async Task<IReadOnlyList<string>> KillAllAsync(PostgresOptions options, TimeProvider clock)
     {
         var killed = new List<string>();
         var deadline = Instant.Now(clock) + KillTimeout;
-        while (Find(dataDirectory) is { Count: > 0 } tools)
+        while (Find(options) is { Count: > 0 } tools)
         {
             foreach (var (pid, name) in tools)
             {
@@ -49,36 +64,54 @@ internal static class OrphanedTools
             if (Instant.Now(clock) >= deadline)
             {
                 throw new IOException(
-                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {dataDirectory} and cannot be killed"
+                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {options.DataDirectory} and cannot be killed"
                 );
             }
 
             await Task.Delay(PollInterval, clock);
         }
 
+        Unmark(options);
         return killed;
     }
 
     /// <summary>Returns the total CPU time, in clock ticks, of the tools that are using the data directory.</summary>
-    public static long GetCpuTicks(string dataDirectory) =>
-        Find(dataDirectory).Sum(tool => ProcScan.GetCpuTicks(tool.Pid));
+    public static long GetCpuTicks(PostgresOptions options) =>
+        Find(options).Sum(tool => ProcScan.GetCpuTicks(tool.Pid));
 
-    private static List<(int Pid, string Name)> Find(string dataDirectory)
+    private static SidecarFile GetMarkFile(PostgresOptions options) => new(options, "running");
+
+    private static string? ReadMark(PostgresOptions options)
     {
+        try
+        {
+            return GetMarkFile(options).Read() is { } run ? $"{MarkerVariable}={run}" : null;
+        }
+        catch (FileNotFoundException)
+        {
+            return null; // The command has just finished.
+        }
+    }
+
+    private static List<(int Pid, string Name)> Find(PostgresOptions options)
+    {
+        var (dataDirectory, mark) = (options.DataDirectory, ReadMark(options));
         var found = new List<(int, string)>();
         foreach (var procDirectory in Directory.EnumerateDirectories("/proc"))
         {
             if (
-                int.TryParse(Path.GetFileName(procDirectory), out var pid)
-                && ReadNullSeparated(procDirectory, "cmdline") is [var executable, .. var arguments]
-                && (
-                    (
-                        ToolNames.Contains(Path.GetFileName(executable))
-                        && arguments.Any(argument => RefersToDirectory(argument, dataDirectory))
-                    ) || ReadNullSeparated(procDirectory, "environ").Contains($"{MarkerVariable}={dataDirectory}")
-                )
-                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+                !int.TryParse(Path.GetFileName(procDirectory), out var pid)
+                || ReadNullSeparated(procDirectory, "cmdline") is not [var executable, .. var arguments]
             )
+            {
+                continue;
+            }
+
+            var isPostgresTool =
+                ToolNames.Contains(Path.GetFileName(executable))
+                && arguments.Any(argument => RefersToDirectory(argument, dataDirectory))
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory);
+            if (isPostgresTool || (mark is not null && ReadNullSeparated(procDirectory, "environ").Contains(mark)))
             {
                 found.Add((pid, Path.GetFileName(executable)));
             }

@@ -25,6 +25,9 @@ internal sealed record Command(string Program, IReadOnlyList<string> Arguments)
     /// <summary>The standard input. It must fit into the pipe buffer (64 KiB).</summary>
     public string Input { get; init; } = "";
 
+    /// <summary>Receives each line of standard error as it is written. A long line may lack its beginning.</summary>
+    public Action<string>? OnErrorLine { get; init; }
+
     public string Name => Path.GetFileName(Program);
 }
 
@@ -90,8 +93,8 @@ internal sealed class ProcessRunner(TimeProvider clock)
         }
 
         process.StandardInput.Close();
-        var output = ReadTailAsync(process.StandardOutput);
-        var error = ReadTailAsync(process.StandardError);
+        var output = ReadTailAsync(process.StandardOutput, onLine: null);
+        var error = ReadTailAsync(process.StandardError, command.OnErrorLine);
         using var timeoutSource = new CancellationTokenSource(timeout, clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
@@ -154,16 +157,24 @@ internal sealed class ProcessRunner(TimeProvider clock)
         }
     }
 
-    private static async Task<string> ReadTailAsync(StreamReader reader)
+    private static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
     {
         var tail = new StringBuilder();
         var buffer = new char[4096];
+        var incompleteLine = "";
         try
         {
             int read;
             while ((read = await reader.ReadAsync(buffer, CancellationToken.None)) > 0)
             {
                 tail.Append(buffer, 0, read);
+                if (onLine is not null)
+                {
+                    var lines = (incompleteLine + new string(buffer, 0, read)).Split('\n');
+                    Array.ForEach(lines[..^1], onLine);
+                    incompleteLine = lines[^1][Math.Max(0, lines[^1].Length - buffer.Length)..];
+                }
+
                 if (tail.Length > 2 * MaxOutputLength)
                 {
                     tail.Remove(0, tail.Length - MaxOutputLength);

@@ -73,7 +73,7 @@ internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollIn
         (ByteCount? Bytes, long Ticks) lastSample = default;
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
-            var sample = (MeasureSize(), OrphanedTools.GetCpuTicks(context.DataDirectory));
+            var sample = (MeasureSize(), OrphanedTools.GetCpuTicks(context.Options));
             (lastSample, progressedAt) = (sample, sample == lastSample ? progressedAt : context.Now);
             var (copiedBytes, idleTime) = (hasExistingFiles ? null : lastSample.Bytes, context.Now - progressedAt);
             if (idleTime >= stallTimeout)

@@ -8,8 +8,9 @@ namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>Runs a custom command that fills the data directory, and validates the result.</summary>
 /// <remarks>
-/// Two commands writing to one data directory would corrupt it. Therefore all processes that the command started are
-/// killed before the call returns, whether the command succeeded, failed or was canceled.
+/// Two commands writing to one data directory would corrupt it. If the command fails or is canceled, all processes that
+/// it started are therefore killed before the call returns. The background processes of a successful command are left
+/// alone.
 /// </remarks>
 internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryManager directoryManager)
 {
@@ -35,33 +36,85 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         CancellationToken cancellationToken
     )
     {
-        environment[OrphanedTools.MarkerVariable] = context.DataDirectory;
-        // pgBackRest does not restore into a missing directory.
-        UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
+        string[] commandLine = [executable, .. arguments];
 
-        // Let a shell find and execute the command. Searching for the executable can hang on a dead mount, and such a
-        // hang inside the agent's process would block the start of every other child process.
-        var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", executable, .. arguments])
+        // pgBackRest does not restore into a missing directory.
+        if (Path.GetFileName(executable) == "pgbackrest")
         {
-            Environment = environment,
-            UseCLocale = false,
-        };
-        ProcessResult result;
+            UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
+        }
+
         try
         {
-            result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+            var existed = Directory.Exists(context.DataDirectory);
+            var result = await RunOnceAsync();
+            if (MayNeedOtherDirectoryState(result, existed))
+            {
+                await KillRemainingProcessesAsync(setting);
+                if (TryChangeDirectoryState(existed))
+                {
+                    var state = existed ? "without the empty directory" : "with the empty directory";
+                    PgLog.CommandRepeated(context.Log, setting, result.ErrorSummary, state, context.DataDirectory);
+                    result = await RunOnceAsync();
+                }
+            }
+
+            var problem = result.Succeeded
+                ? ValidateResult(setting, systemIdentifier)
+                : $"{setting} ({executable}): {result.ErrorSummary}";
+            if (problem is null)
+            {
+                OrphanedTools.Unmark(context.Options);
+            }
+
+            return problem;
         }
         finally
         {
-            foreach (var leftover in await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock))
-            {
-                PgLog.LeftoverProcessKilled(context.Log, setting, leftover);
-            }
+            await KillRemainingProcessesAsync(setting);
         }
 
-        return result.Succeeded
-            ? ValidateResult(setting, systemIdentifier)
-            : $"{setting} ({executable}): {result.ErrorSummary}";
+        Task<ProcessResult> RunOnceAsync()
+        {
+            OrphanedTools.Mark(environment, context.Options);
+            return new CustomCommandRunner(context).RunAsync(commandLine, environment, Timeout, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the command may have failed only because the data directory existed, or only because it did not.
+    /// That is assumed if the command wrote nothing there, and its output refers to the directory.
+    /// </summary>
+    /// <remarks>Some commands create the directory and others require it, and no setting declares which.</remarks>
+    private bool MayNeedOtherDirectoryState(ProcessResult result, bool existed)
+    {
+        var directory = context.DataDirectory;
+        var isUntouched = Directory.Exists(directory)
+            ? existed && !Directory.EnumerateFileSystemEntries(directory).Any()
+            : !existed;
+        string[] references = [directory, "directory", "exist"];
+        return result.ExitCode > 0
+            && isUntouched
+            && references.Any(text => result.Output.Contains(text, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private bool TryChangeDirectoryState(bool exists)
+    {
+        if (exists)
+        {
+            return directoryManager.TryRemoveEmptyDirectory();
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
+        return true;
+    }
+
+    private async Task KillRemainingProcessesAsync(string setting)
+    {
+        foreach (var leftover in await OrphanedTools.KillAllAsync(context.Options, context.Clock))
+        {
+            PgLog.LeftoverProcessKilled(context.Log, setting, leftover);
+        }
     }
 
     private string? ValidateResult(string setting, string systemIdentifier)

@@ -89,6 +89,30 @@ internal sealed class DataDirectoryManager(ServerContext context)
         }
     }
 
+    /// <summary>
+    /// Removes the data directory if it is empty, so that a custom command can create it. A symbolic link or a mount
+    /// point is kept, because it determines where the data is stored.
+    /// </summary>
+    /// <returns>Whether the directory was removed.</returns>
+    public bool TryRemoveEmptyDirectory()
+    {
+        var directory = new DirectoryInfo(context.DataDirectory);
+        if (!directory.Exists || directory.LinkTarget is not null)
+        {
+            return false;
+        }
+
+        try
+        {
+            directory.Delete(recursive: false);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // The directory is not empty, is a mount point, or has a read-only parent.
+        }
+    }
+
     private string? ValidateEmptyAndStopped()
     {
         if (context.Postmaster.Process is not ServerProcess.None)

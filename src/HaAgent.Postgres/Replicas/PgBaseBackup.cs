@@ -122,7 +122,7 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
     /// </remarks>
     private async Task CleanUpAsync()
     {
-        await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
+        await OrphanedTools.KillAllAsync(context.Options, context.Clock);
         directoryManager.CleanUpFailedCreation();
     }
 }

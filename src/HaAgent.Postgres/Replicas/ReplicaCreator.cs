@@ -91,7 +91,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
     {
         // Kill the tools that an earlier method or agent left running. The call throws if one is stuck in the kernel,
         // so that two tools never write to the data directory at the same time.
-        await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
+        await OrphanedTools.KillAllAsync(context.Options, context.Clock);
         return method.Invocation is { } invocation
             ? await RunCustomMethodAsync(method, invocation, source, systemIdentifier, cancellationToken)
             // The source is not null here: without one, SelectMethods excludes basebackup.
@@ -116,6 +116,12 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         )
         {
             return preparationProblem;
+        }
+
+        if (!method.KeepsData)
+        {
+            // As in Patroni, such a command may create the directory itself.
+            _ = directoryManager.TryRemoveEmptyDirectory();
         }
 
         var (connection, environment) = (

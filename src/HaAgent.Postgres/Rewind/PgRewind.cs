@@ -1,4 +1,5 @@
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
@@ -7,6 +8,7 @@ using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Slots;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
+using HaAgent.Postgres.Wal;
 using Npgsql;
 
 namespace HaAgent.Postgres.Rewind;
@@ -155,7 +157,7 @@ internal sealed class PgRewind(
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
             }
 
-            result = await RunToolAsync(address, preparation.StartupOptions, cancellationToken);
+            result = await RunToolAsync(address, preparation, cancellationToken);
         }
         finally
         {
@@ -292,6 +294,15 @@ internal sealed class PgRewind(
             return "the local control file cannot be read";
         }
 
+        if (
+            File.Exists(Path.Combine(context.DataDirectory, DataDirectoryReader.BackupLabel))
+            && !WalEndReader.Read(context.DataDirectory, control.SystemIdentifier).Lsn.IsKnown
+        )
+        {
+            return "the data directory is a restored backup without WAL. "
+                + "Restore a backup from before the divergence, or reinitialize the member";
+        }
+
         return control.HasChecksumsOrWalLogHints
             ? null
             : "neither wal_log_hints nor data checksums were on when this server last ran";
@@ -303,21 +314,33 @@ internal sealed class PgRewind(
     /// </summary>
     private async Task<ProcessResult> RunToolAsync(
         UpstreamAddress leader,
-        string startupOptions,
+        RewindPreparation preparation,
         CancellationToken cancellationToken
     )
     {
         var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
-        var connectionOptions = ConnInfo.Build(
-            leader,
-            context.Options.Rewind,
-            context.Configuration.Database,
-            context.Binary.LastVersion
-        );
-        connectionOptions["options"] = startupOptions;
+        await using var relay = preparation.HasLeaderSocket
+            ? new RewindRelay(token =>
+                SqlSession.OpenAsync(
+                    context.Connections.CreateRewindSource(leader, statementTimeoutMs: 0),
+                    context.Clock,
+                    LeaderTimeout,
+                    token
+                )
+            )
+            : null;
+        var connectionOptions = relay?.Start()
+            ?? ConnInfo.Build(
+                leader,
+                context.Options.Rewind,
+                context.Configuration.Database,
+                context.Binary.LastVersion
+            );
+        connectionOptions["options"] = preparation.StartupOptions;
         ConnInfo.RequirePrimary(connectionOptions, context.Binary.LastVersion);
         var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
         environment["PGCLIENTENCODING"] = "SQL_ASCII"; // File names must arrive without conversion.
+        environment["PGMAXPROTOCOLVERSION"] = "3.0"; // The relay does not negotiate another version.
         foreach (var (name, value) in context.BuildServerEnvironment())
         {
             environment[name] = value;

@@ -1,3 +1,4 @@
+using System.Text;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;
@@ -35,6 +36,9 @@ internal sealed class RewindPreparation(ServerContext context)
     /// </summary>
     public string StartupOptions { get; private set; } = "";
 
+    /// <summary>Whether <see cref="CheckAndPrepareAsync"/> found a socket in the leader's data directory.</summary>
+    public bool HasLeaderSocket { get; private set; }
+
     /// <summary>
     /// Checks that the leader can read its files, creates missing tablespace directories, and makes local files
     /// writable.
@@ -66,6 +70,7 @@ internal sealed class RewindPreparation(ServerContext context)
 
             var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);
             var files = await session.QueryAsync(PostgresQueries.FilesToRewind);
+            HasLeaderSocket = files.Exists(row => RewindRelay.IsSocket(Encoding.UTF8.GetBytes((string)row[0]!)));
             return tablespaces
                 .Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
                 .Concat(files.Select(row => MakeWritable((string)row[0]!)))

@@ -136,7 +136,7 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4034,
         Level = LogLevel.Warning,
-        Message = "{Setting}: the command exited but left {Process} running. That process was killed, because it could corrupt the data directory"
+        Message = "{Setting}: the command did not succeed and left {Process} running. That process was killed, because it could corrupt the data directory"
     )]
     public static partial void LeftoverProcessKilled(ILogger logger, string setting, string process);
 
@@ -165,9 +165,34 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4036,
         Level = LogLevel.Information,
-        Message = "Recovering the backup restored into {DataDirectory}. Clients cannot connect until the recovery target is reached"
+        Message = "Recovering the backup restored into {DataDirectory}"
     )]
     public static partial void RecoveryStarted(ILogger logger, string dataDirectory);
+
+    [LoggerMessage(EventId = 4890, Level = LogLevel.Information, Message = "The restored server reports: {Message}")]
+    public static partial void RecoveryStopped(ILogger logger, string message);
+
+    [LoggerMessage(
+        EventId = 4891,
+        Level = LogLevel.Warning,
+        Message = "The recovery is paused at its target, and the server accepts read-only connections with the passwords of the backup. "
+            + "To complete the bootstrap, run SELECT pg_wal_replay_resume() or pg_ctl promote -D {DataDirectory}. "
+            + "To choose another target, stop the agent, change the target, and start the agent again"
+    )]
+    public static partial void RecoveryPaused(ILogger logger, string dataDirectory);
+
+    [LoggerMessage(
+        EventId = 4892,
+        Level = LogLevel.Information,
+        Message = "{Setting}: the command wrote no data ({Detail}). Running it once more {State} {DataDirectory}"
+    )]
+    public static partial void CommandRepeated(
+        ILogger logger,
+        string setting,
+        string detail,
+        string state,
+        string dataDirectory
+    );
 
     [LoggerMessage(
         EventId = 4039,
@@ -192,15 +217,7 @@ internal static partial class PgLog
     )]
     public static partial void LoginRefused(ILogger logger, string user, string detail);
 
-    [LoggerMessage(
-        EventId = 4017,
-        Level = LogLevel.Warning,
-        Message = "postgresql.authentication.replication.username = '{User}': PostgreSQL rejected a local replication connection ({Detail}). "
-            + "A replica that is not streaming may then report too low a timeline and be skipped in a failover. "
-            + "Allow the database 'replication' from this host in pg_hba.conf"
-    )]
-    public static partial void ReplicationRefused(ILogger logger, string user, string detail);
-
+    // Event id 4017 is retired.
     [LoggerMessage(
         EventId = 4210,
         Level = LogLevel.Information,

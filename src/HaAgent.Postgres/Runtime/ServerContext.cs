@@ -26,8 +26,6 @@ internal sealed class ServerContext : IDisposable
         ILogger postmasterLog
     )
     {
-        // Resolve this lazy path now. Resolving reads the disk, so a later first use could block the event loop.
-        _ = options.FallbackSocketDirectory;
         Clock = clock;
         Log = log;
         PostmasterLog = postmasterLog;

@@ -46,16 +46,10 @@ internal sealed class ServerMonitor : IAsyncDisposable
             detail => PgLog.LoginRefused(context.Log, GetUserName(context.Configuration.Local.Superuser), detail),
             context.Clock
         );
-        var replicationFailures = new LoginFailureReporter(
-            detail =>
-                PgLog.ReplicationRefused(context.Log, GetUserName(context.Configuration.Local.Replication), detail),
-            context.Clock
-        );
 
         // Both probes share one tracker, so that they report the same timeline.
         var timelines = new ReplicaTimelineTracker(
             new ReplayTimelineQuery(context.Connections, context.Clock),
-            replicationFailures,
             context.Clock
         );
         _heartbeatProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
@@ -422,13 +416,26 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         return initialized with
         {
-            WalEnd = isStopped ? WalEndReader.Read(_context.DataDirectory, initialized.SystemIdentifier) : null,
+            WalEnd = isStopped ? ReadStoppedWalEnd(initialized) : null,
             CrashedWal = initialized.IsCrashedPrimary ? ReadCrashedWal(initialized.SystemIdentifier) : null,
         };
     }
 
+    private WalPosition ReadStoppedWalEnd(DataDirectory.Initialized directory)
+    {
+        // A backup tool may leave pg_wal empty, and rely on the archive. Such a backup ends at its checkpoint.
+        var end = WalEndReader.Read(_context.DataDirectory, directory.SystemIdentifier);
+        return directory.HasBackupLabel && !end.Lsn.IsKnown ? directory.Checkpoint : end;
+    }
+
     private CrashedWal? ReadCrashedWal(string systemIdentifier)
     {
+        // A handover relies on this result. If the WAL format has changed, a wrong result could lose commits.
+        if (_context.Binary.LastVersion.IsUntested)
+        {
+            return null;
+        }
+
         try
         {
             var redo = PgControlFile.Read(_context.DataDirectory).Redo;

@@ -172,8 +172,6 @@ public sealed class PostgresEffectiveConfiguration
 
     public bool UseUnixSocket => ReadFlag("use_unix_socket");
 
-    public bool UseUnixSocketForReplication => ReadFlag("use_unix_socket_repl");
-
     /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
     public bool UseSlots => ValueParsers.ParseBool(_merged["use_slots"]) ?? true;
 
@@ -230,11 +228,7 @@ public sealed class PostgresEffectiveConfiguration
             result = result.SetItem("hot_standby_feedback", "on");
         }
 
-        return
-            result.TryGetValue(SocketDirectories.Parameter, out var sockets)
-            && SocketDirectories.MoveOutOfDataDirectory(sockets, Local) is { } outside
-            ? result.SetItem(SocketDirectories.Parameter, outside)
-            : result;
+        return result;
     }
 
     /// <summary>Returns all lines of <c>pg_hba.conf</c>, or null if the agent does not manage the file.</summary>
@@ -277,19 +271,21 @@ public sealed class PostgresEffectiveConfiguration
 
     private void WarnAboutSocketDirectories(List<string> warnings)
     {
-        if (
-            _parameters.TryGetValue(SocketDirectories.Parameter, out var sockets)
-            && SocketDirectories.MoveOutOfDataDirectory(sockets, Local) is { } outside
-        )
+        var sockets = _parameters.GetValueOrDefault(SocketDirectories.Parameter, "");
+        if (sockets.Contains('\0', StringComparison.Ordinal))
         {
-            var directories = SocketDirectories
-                .Split(outside)
-                .Select(item => Path.GetFullPath(item, Local.DataDirectory));
-            warnings.Add(
-                $"postgresql.parameters.{SocketDirectories.Parameter} = '{sockets}' is in the data directory, and pg_rewind cannot copy "
-                    + $"from a server that has its socket there. The socket is in {string.Join(", ", directories)} instead"
-            );
+            return; // Such a value is not a path, and the check against the parameter catalog reports it.
         }
+
+        warnings.AddRange(
+            SocketDirectories
+                .Resolve(sockets, Local.DataDirectory)
+                .Where(directory => SocketDirectories.IsTooLong(directory, Local.Port))
+                .Select(directory =>
+                    $"postgresql.parameters.{SocketDirectories.Parameter} = '{sockets}': the path of a socket in {directory} is longer than "
+                    + $"{SocketDirectories.MaxPathBytes} bytes, so clients cannot connect by that path. Add a shorter directory"
+                )
+        );
     }
 
     private string BuildUrl((string Host, int Port) address)

@@ -14,13 +14,7 @@ public sealed class PostgresOptions
 {
     private static readonly string[] ReservedInitDbOptions = ["pgdata", "nosync", "pwfile", "sync-only", "version"];
 
-    private readonly Lazy<string> _fallbackSocketDirectory;
-
-    private PostgresOptions(JsonObject section, Lazy<string>? fallbackSocketDirectory = null)
-    {
-        Section = section;
-        _fallbackSocketDirectory = fallbackSocketDirectory ?? new(() => SocketDirectories.GetFallbackDirectory(this));
-    }
+    private PostgresOptions(JsonObject section) => Section = section;
 
     public required string Scope { get; init; }
 
@@ -88,12 +82,6 @@ public sealed class PostgresOptions
 
     /// <summary>The <c>postgresql</c> section as written.</summary>
     internal JsonObject Section { get; }
-
-    /// <summary>
-    /// The socket directory to use if all entries of <c>unix_socket_directories</c> are inside the data directory. The
-    /// first access performs blocking I/O.
-    /// </summary>
-    internal string FallbackSocketDirectory => _fallbackSocketDirectory.Value;
 
     /// <summary>
     /// Whether files can be created next to the data directory. False if, for example, the data directory is a mount
@@ -169,7 +157,7 @@ public sealed class PostgresOptions
     /// the lock on the data directory depend on them. The bootstrap settings keep their values too.
     /// </remarks>
     internal PostgresOptions WithReloaded(PostgresOptions reloaded) =>
-        new(reloaded.Section, _fallbackSocketDirectory)
+        new(reloaded.Section)
         {
             Scope = Scope,
             Name = Name,

@@ -1,16 +1,14 @@
 using System.Text;
-using HaAgent.Guard.Linux;
 
 namespace HaAgent.Postgres.Settings;
 
-/// <summary>Parses <c>unix_socket_directories</c> and keeps sockets out of the data directory.</summary>
-/// <remarks>
-/// <c>pg_rewind</c> copies every file in the leader's data directory and has no option to exclude one. A socket there
-/// makes the tool fail after it has already changed files.
-/// </remarks>
+/// <summary>Parses and checks <c>unix_socket_directories</c>.</summary>
 internal static class SocketDirectories
 {
     public const string Parameter = "unix_socket_directories";
+
+    /// <summary>The size of <c>sun_path</c> on Linux, without the terminating zero byte.</summary>
+    public const int MaxPathBytes = 107;
 
     /// <summary>
     /// Splits a <c>unix_socket_directories</c> value. Items may be enclosed in double quotes, with inner quotes
@@ -49,47 +47,20 @@ internal static class SocketDirectories
     }
 
     /// <summary>
-    /// Removes from the list the directories that are inside the data directory. If none remain, substitutes the result
-    /// of <see cref="GetFallbackDirectory"/>.
+    /// Returns the absolute path of each directory in the list. An abstract socket (<c>@name</c>) has no directory and
+    /// is omitted.
     /// </summary>
-    /// <returns>The new list, or null if no change is needed.</returns>
-    public static string? MoveOutOfDataDirectory(string list, PostgresOptions options)
-    {
-        var items = Split(list);
-        var outside = items.FindAll(item => !IsInDataDirectory(item, options));
-        if (outside.Count == items.Count)
-        {
-            return null;
-        }
+    /// <param name="dataDirectory">The directory against which PostgreSQL resolves a relative path.</param>
+    public static IEnumerable<string> Resolve(string list, string dataDirectory) =>
+        Split(list)
+            .Where(item => !item.StartsWith('@'))
+            .Select(item => Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, dataDirectory)));
 
-        return string.Join(", ", (outside.Count == 0 ? [options.FallbackSocketDirectory] : outside).Select(Quote));
-    }
+    /// <summary>Returns whether an absolute path is <paramref name="directory"/> or lies below it.</summary>
+    public static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
 
-    /// <summary>
-    /// Returns whether a socket directory is inside the data directory. PostgreSQL resolves a relative path against the
-    /// data directory. Returns false for an abstract socket (<c>@name</c>), which has no file.
-    /// </summary>
-    private static bool IsInDataDirectory(string item, PostgresOptions options)
-    {
-        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, options.DataDirectory));
-        return !item.StartsWith('@')
-            && (
-                path == options.DataDirectory || path.StartsWith(options.DataDirectory + "/", StringComparison.Ordinal)
-            );
-    }
-
-    /// <summary>Returns a socket directory that only this server uses. Performs blocking I/O.</summary>
-    /// <remarks>
-    /// The directory must be private, because <c>pg_hba.conf</c> may trust every user who can reach the socket. The
-    /// path is relative to the data directory, so that it fits the length limit of socket paths. The agent connects
-    /// only to sockets with an absolute path, so it uses TCP instead.
-    /// </remarks>
-    public static string GetFallbackDirectory(PostgresOptions options) =>
-        Path.GetRelativePath(
-            DataDirectoryKey.Resolve(options.DataDirectory),
-            DataDirectoryKey.Resolve(SidecarFile.GetPath(options, "sockets"))
-        );
-
-    private static string Quote(string item) =>
-        item.AsSpan().ContainsAny(",\"") ? $"\"{item.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : item;
+    /// <summary>Returns whether the path of a socket in this directory exceeds <see cref="MaxPathBytes"/>.</summary>
+    public static bool IsTooLong(string directory, int port) =>
+        Encoding.UTF8.GetByteCount($"{directory}/.s.PGSQL.{port}") > MaxPathBytes;
 }

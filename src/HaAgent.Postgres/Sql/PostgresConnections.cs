@@ -100,30 +100,6 @@ internal sealed class PostgresConnections(
             IsWalSender = true,
         };
 
-    /// <summary>Returns the connection string for a physical replication connection to the local server.</summary>
-    /// <remarks>
-    /// Npgsql's replication connections take only a connection string, so the agent's certificate callback, which
-    /// checks revocation, cannot be used. That is acceptable, because the connection only reads the timeline ID from
-    /// the local host.
-    /// </remarks>
-    public string BuildLocalReplicationString(Control.PostmasterPidFile? pidFile)
-    {
-        var endpoint = GetLocalEndpoint(pidFile, configuration().UseUnixSocketForReplication);
-        var current = configuration();
-        var builder = CreateBuilder(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
-        builder.Options = SessionSettings.ForAgent(pidFile?.Version ?? default, isSuperuser: false).ToStartupOptions();
-        if (
-            builder.SslMode == SslMode.Require
-            && ServerVerification.FromOptions(current.Local.Replication.ConnectionOptions) is { } verification
-        )
-        {
-            builder.SslMode = verification.VerifiesHostName ? SslMode.VerifyFull : SslMode.VerifyCA;
-            builder.RootCertificate = verification.CaFile;
-        }
-
-        return builder.ConnectionString;
-    }
-
     /// <summary>Returns the source for a superuser session, for use without an agent configuration.</summary>
     public static SessionSource GetExplicitSource(UpstreamAddress address, UserCredentials user) =>
         GetRemoteSource(address, user, PostgresVersion.Unknown, mayBeSuperuser: true, RemoteStatementTimeoutMs);
@@ -199,6 +175,9 @@ internal sealed class PostgresConnections(
             {
                 var builder = CreateBuilder(address.Host, address.Port, user, address.Database!);
                 builder.Options = options;
+
+                // A rewind can use this connection for hours, and must notice the loss of the other host.
+                (builder.TcpKeepAlive, builder.TcpKeepAliveTime, builder.TcpKeepAliveInterval) = (true, 10, 2);
                 return Build(builder, user);
             })
             {
@@ -257,14 +236,22 @@ internal sealed class PostgresConnections(
             return pidFile.SocketDirectory;
         }
 
-        if (pidFile is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby })
+        if (
+            pidFile is
+            { SocketDirectory: "", Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby }
+        )
         {
-            return null; // The server has started without a usable socket.
+            return null; // The server has started without a socket.
         }
 
         if (parameters.TryGetValue("unix_socket_directories", out var configured))
         {
             return FindFirstSocketDirectory(configured);
+        }
+
+        if (pidFile is { SocketDirectory.Length: > 0 })
+        {
+            return null; // Another configuration file sets a relative directory.
         }
 
         // Debian and Red Hat build libpq with /var/run/postgresql as the default. The upstream default is /tmp.

@@ -3,7 +3,7 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// The SQL statements that the agent sends, valid for PostgreSQL 13 to 18. All run with the
+/// The SQL statements that the agent sends, valid for PostgreSQL 13 to 19. All run with the
 /// <see cref="SessionSettings"/>, which include <c>search_path = pg_catalog</c>.
 /// </summary>
 internal static class PostgresQueries
@@ -304,8 +304,8 @@ internal static class PostgresQueries
         """;
 
     /// <summary>
-    /// The files that <c>pg_rewind</c> copies in full, excluding those in PostgreSQL's own subdirectories. The query
-    /// reads one byte of each, so it fails if a file is unreadable.
+    /// The files that <c>pg_rewind</c> copies in full, excluding those in PostgreSQL's own subdirectories, and the
+    /// server's sockets. The query reads one byte of each file other than a socket, so it fails if one is unreadable.
     /// </summary>
     public const string FilesToRewind = """
         WITH RECURSIVE files (path, isdir) AS (
@@ -313,11 +313,18 @@ internal static class PostgresQueries
           UNION ALL
           SELECT path || '/' || name, (pg_stat_file(path || '/' || name, true)).isdir
           FROM files, pg_ls_dir(path, true, false) AS name
-          WHERE isdir AND path !~ '^(base|global|pg_[^/]*)$')
+          WHERE isdir AND path !~ '^(base|global)$' AND (path !~ '^pg_[^/]*$' OR name LIKE '.s.PGSQL.%'))
         SELECT path FROM files
         WHERE NOT isdir AND path NOT IN ('postmaster.pid', 'postmaster.opts')
-            AND pg_read_binary_file(path, 0, 1, true) IS NOT NULL
+            AND CASE WHEN path ~ '(^|/)[.]s[.]PGSQL[.]' THEN true
+                     ELSE pg_read_binary_file(path, 0, 1, true) IS NOT NULL END
         """;
+
+    /// <summary>Makes the server send file names without conversion.</summary>
+    public const string DisableEncodingConversion = "SET client_encoding = 'SQL_ASCII'";
+
+    /// <summary>A replication command. Its second column is the timeline that the server writes or replays.</summary>
+    public const string IdentifySystem = "IDENTIFY_SYSTEM";
 
     public const string RoleExists = "SELECT EXISTS (SELECT 1 FROM pg_roles WHERE rolname = ($1::text)::name)";
 

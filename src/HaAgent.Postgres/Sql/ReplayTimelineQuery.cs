@@ -1,13 +1,14 @@
+using System.Globalization;
 using HaAgent.Core.Model;
 using HaAgent.Postgres.Control;
-using Npgsql.Replication;
 
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>Queries the timeline that the local server is replaying or writing.</summary>
 /// <remarks>
-/// The class uses IDENTIFY_SYSTEM, which requires a replication connection. No SQL function reports the timeline that a
-/// standby is replaying, and the control file is updated only at restartpoints.
+/// No SQL function reports the timeline that a standby is replaying, and the control file is updated only at
+/// restartpoints, so the class uses IDENTIFY_SYSTEM. It connects as the superuser with <c>replication=database</c>.
+/// Such a connection matches the ordinary lines of <c>pg_hba.conf</c>, and needs no <c>replication</c> line.
 /// </remarks>
 internal sealed class ReplayTimelineQuery(PostgresConnections connections, TimeProvider clock)
 {
@@ -21,19 +22,15 @@ internal sealed class ReplayTimelineQuery(PostgresConnections connections, TimeP
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        try
-        {
-            await using var connection = new PhysicalReplicationConnection(
-                connections.BuildLocalReplicationString(pidFile)
-            );
-            await connection.Open(linked.Token);
-            return new Timeline((await connection.IdentifySystem(linked.Token)).Timeline);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new TimeoutException("the local server did not respond to IDENTIFY_SYSTEM in time");
-        }
+        var source = connections.GetWalSenderSource(
+            pidFile,
+            PostgresConnections.ApplicationName,
+            statementTimeoutMs: 0
+        );
+        await using var session = await SqlSession.OpenAsync(source, clock, timeout, cancellationToken);
+        var rows = await session.QueryAsync(PostgresQueries.IdentifySystem);
+
+        // The column is an int4 before PostgreSQL 16, and an int8 since.
+        return new Timeline(Convert.ToUInt32(rows[0][1], CultureInfo.InvariantCulture));
     }
 }

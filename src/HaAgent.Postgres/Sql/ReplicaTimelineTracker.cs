@@ -1,7 +1,6 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Control;
-using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
 
@@ -12,11 +11,7 @@ namespace HaAgent.Postgres.Sql;
 /// then queried for its replay timeline, once per replay LSN. The highest timeline is also remembered, because only
 /// earlier readings show the timeline of WAL that was received but not yet replayed.
 /// </remarks>
-internal sealed class ReplicaTimelineTracker(
-    ReplayTimelineQuery query,
-    LoginFailureReporter loginFailures,
-    TimeProvider clock
-)
+internal sealed class ReplicaTimelineTracker(ReplayTimelineQuery query, TimeProvider clock)
 {
     /// <summary>
     /// The delay after a failed query. It is long because each failure writes a line to the server's log.
@@ -83,13 +78,8 @@ internal sealed class ReplicaTimelineTracker(
         try
         {
             var replayTimeline = await query.QueryAsync(pidFile, timeout, cancellationToken);
-            loginFailures.ReportSuccess();
             RecordQuery(reading);
             return Track(replayTimeline > reading.Timeline ? reading with { Timeline = replayTimeline } : reading);
-        }
-        catch (PostgresException e) when (!e.IsTransient)
-        {
-            loginFailures.ReportFailure(e);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -26,6 +26,15 @@ internal sealed class SqlSession : IAsyncDisposable
     /// <summary>The startup options that the server accepted for this session. Empty if it accepted none.</summary>
     public string StartupOptions => _source.StartupOptions;
 
+    /// <summary>The parameters that the server has reported in ParameterStatus messages.</summary>
+    public IReadOnlyDictionary<string, string> ReportedParameters => _connection.PostgresParameters;
+
+    /// <summary>
+    /// Returns the stream for exchanging protocol messages directly. The session's deadline does not apply to the
+    /// stream, and the session must not run statements afterward.
+    /// </summary>
+    public Stream TakeStream() => WalSenderQuery.GetStream(_connection);
+
     /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>
     /// <exception cref="TimeoutException">The connection was not established in time.</exception>

@@ -153,7 +153,8 @@ internal static partial class WalSenderQuery
     }
 
 #pragma warning disable NPG9001 // The connector is Npgsql's internal API. The package version is pinned.
-    private static Stream GetStream(NpgsqlConnection connection) =>
+    /// <summary>Returns the stream of an open connection, above TLS.</summary>
+    public static Stream GetStream(NpgsqlConnection connection) =>
         GetStream(GetConnector(connection) ?? throw new IOException("The connection is closed."));
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Connector")]

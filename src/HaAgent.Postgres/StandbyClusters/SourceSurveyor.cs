@@ -137,21 +137,18 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
             {
                 // pg_waldump would not show a truncated record after the checkpoint, so also check that the checkpoint
                 // record reaches the end of the WAL.
-                return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last.Position, end);
+                return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last, end);
             }
         }
 
         return false;
     }
 
-    /// <summary>
-    /// Whether nothing follows the checkpoint record, whose aligned length is 120 bytes in PostgreSQL 13 to 18.
-    /// </summary>
-    private static bool IsLastRecord(Lsn checkpoint, Lsn end)
+    /// <summary>Whether nothing follows the record.</summary>
+    private static bool IsLastRecord(WalRecord record, Lsn end)
     {
-        const ulong CheckpointLength = 120;
-        const ulong LongPageHeaderSize = 40;
-        var crossesPage = checkpoint.Value / PageSize != (end.Value - 1) / PageSize;
-        return end.Value - checkpoint.Value <= CheckpointLength + (crossesPage ? LongPageHeaderSize : 0);
+        var crossesPage = record.Position.Value / PageSize != (end.Value - 1) / PageSize;
+        var headerSize = crossesPage ? (ulong)WalPage.LongHeaderSize : 0;
+        return end.Value - record.Position.Value <= WalPage.Align(record.Length) + headerSize;
     }
 }

@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Versions;
 public readonly record struct PostgresVersion(int Number)
 {
     public const int OldestMajor = 13;
-    public const int NewestMajor = 18;
+    public const int NewestMajor = 19;
 
     public static readonly PostgresVersion Unknown;
 
@@ -16,7 +16,11 @@ public readonly record struct PostgresVersion(int Number)
 
     public bool IsKnown => Number != 0;
 
-    public bool IsSupported => Major is >= OldestMajor and <= NewestMajor;
+    /// <summary>
+    /// Whether the major version is newer than all that the agent was tested with. Such a version is assumed to have
+    /// the capabilities of the newest tested one.
+    /// </summary>
+    public bool IsUntested => Major > NewestMajor;
 
     /// <summary>
     /// Whether servers of this version have <paramref name="capability"/>. An unknown version has none.
@@ -151,8 +155,4 @@ internal static class CapabilityTable
         (PostgresCapability.LoginTriggers, 17, NoUpperBound),
         (PostgresCapability.PrimarySessionAttribute, 14, NoUpperBound),
     ];
-
-    /// <summary>Whether a <c>pg_control_version</c> belongs to a supported PostgreSQL version.</summary>
-    /// <remarks>Versions 13 to 16 share one number, and 17 and 18 each have their own.</remarks>
-    public static bool IsSupportedControlFileVersion(uint version) => version is 1300 or 1700 or 1800;
 }

@@ -5,7 +5,7 @@ namespace HaAgent.Postgres.Wal;
 /// <summary>One page of a WAL segment.</summary>
 /// <remarks>
 /// Byte offsets in <c>XLogPageHeaderData</c> (<c>access/xlog_internal.h</c>): xlp_magic 0, xlp_info 2, xlp_pageaddr 8,
-/// xlp_rem_len 16. The layout is the same in PostgreSQL 13 to 18.
+/// xlp_rem_len 16. The layout is the same in PostgreSQL 13 to 19.
 /// </remarks>
 internal sealed class WalPage(byte[] bytes)
 {

@@ -78,13 +78,10 @@ internal static class StartupDryRun
         {
             var bootstrap = BootstrapOptions.Read(local.Root);
             var dynamic = bootstrap.Dcs;
-            errors.AddRange(
-                await ServerDryRun.CheckAsync(postgres, dynamic, BoottimeTimeProvider.Instance, cancellationToken)
-            );
-            warnings =
-            [
-                .. ServerDryRun.GetWarnings(postgres, dynamic).Distinct().Select(warning => "warning: " + warning),
-            ];
+            var clock = BoottimeTimeProvider.Instance;
+            errors.AddRange(await ServerDryRun.CheckAsync(postgres, dynamic, clock, cancellationToken));
+            var serverWarnings = await ServerDryRun.GetWarningsAsync(postgres, dynamic, clock, cancellationToken);
+            warnings = [.. serverWarnings.Distinct().Select(warning => "warning: " + warning)];
             warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
         }
 

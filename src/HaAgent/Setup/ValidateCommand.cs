@@ -1,5 +1,6 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
+using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
@@ -39,6 +40,18 @@ internal static class ValidateCommand
         if (errors.Length + dryRun.Problems.Length > 0)
         {
             return ExitCodes.ConfigurationError;
+        }
+
+        // The stages above find several errors at once. Finish with the very checks of a start, so that a configuration
+        // never passes here and fails there.
+        try
+        {
+            _ = await StartupCheck.RunAsync(local, CancellationToken.None);
+        }
+        catch (ConfigurationException e)
+            when (arguments.IgnoreListenPort && e.Setting is "restapi.listen" or "postgresql.listen")
+        {
+            // The option -i accepts ports that are in use.
         }
 
         if (arguments.PrintConfig)

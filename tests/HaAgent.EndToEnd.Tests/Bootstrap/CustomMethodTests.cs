@@ -73,6 +73,73 @@ public sealed class CustomMethodTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task PausesAtRecoveryTargetAndLeavesBackgroundProcessesRunning()
+    {
+        using var directory = TempDirectory.Create("programs");
+        var (backup, archive) = (directory.GetFilePath("backup"), directory.GetFilePath("wal"));
+        await CreateBackupWithLaterWalAsync(backup);
+        var restore = new JsonObject
+        {
+            ["command"] = CreateScript(
+                directory,
+                "restore",
+                $"""mkdir "$to"; cp -a {ShellText.Quote(backup)}/. "$to" """
+            ),
+            ["recovery_conf"] = new JsonObject
+            {
+                ["restore_command"] = "false",
+                ["recovery_target"] = "immediate",
+                ["recovery_target_action"] = "pause",
+            },
+        };
+        var copy = $"""
+            mkdir "$to" {ShellText.Quote(archive)}
+            pg_basebackup --pgdata="$to" --dbname="$from" --no-password --checkpoint=fast
+            pg_receivewal --directory={ShellText.Quote(archive)} --dbname="$from" --verbose --no-loop &
+            """;
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                LocalOverrides = new()
+                {
+                    ["bootstrap"] = new JsonObject { ["method"] = "restore", ["restore"] = restore },
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["create_replica_methods"] = new JsonArray("copy"),
+                        ["copy"] = new JsonObject { ["command"] = CreateScript(directory, "copy", copy) },
+                    },
+                },
+            }
+        );
+        var (a, b) = (Cluster["a"], Cluster["b"]);
+        a.Start();
+        await Eventually.HoldsAsync("the recovery is paused", LongTimeout, () =>
+            a.ReadLogTail(100).Contains("The recovery is paused at its target", StringComparison.Ordinal)
+        );
+        b.Start();
+        await TestCluster.WaitForCyclesAsync(a, 3, LongTimeout);
+        Assert.Equal(503, await a.Rest.CheckHealthAsync("/replica"));
+        Assert.Null(await Cluster.ReadDcsKeyAsync("leader"));
+
+        await a.RunPgCtlAsync("promote");
+        await Cluster.WaitUntilStreamingAsync(b, LongTimeout);
+
+        // pg_receivewal reports the next segment on its inherited output, after the agent that started it has exited.
+        Assert.Equal(0, await b.StopAsync(LongTimeout));
+        b.Start();
+        await Cluster.WaitUntilStreamingAsync(b, LongTimeout);
+        await a.QueryAsync("CREATE TABLE t ()");
+        var segment = await a.QueryAsync("SELECT pg_walfile_name(pg_switch_wal())");
+        await Eventually.HoldsAsync("pg_receivewal has completed the segment", LongTimeout, () =>
+            File.Exists(Path.Combine(archive, segment!))
+            && File.ReadAllText(b.DataDirectory + ".haagent-command.log")
+                .Contains("finished segment", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task BootstrapsOnAnotherNodeAndUsesClonefrom_WhenPostInitFails()
     {
         await PrepareAsync(
@@ -140,6 +207,16 @@ public sealed class CustomMethodTests : ClusterTestBase
         );
         Assert.Equal(7_000_000, (long?)(await Cluster["b"].GetPublishedStatusAsync())["haagent"]?["copied_bytes"]);
         Assert.Equal(0, await Cluster["b"].StopAsync(ShortTimeout));
+    }
+
+    /// <summary>Creates a cleanly shut down cluster whose <c>pg_wal</c> continues after its checkpoint.</summary>
+    private static async Task CreateBackupWithLaterWalAsync(string backup)
+    {
+        await RunPostgresToolAsync("initdb", ["--pgdata", backup, "--no-sync", "--username=postgres"]);
+        var controlFile = Path.Combine(backup, "global", "pg_control");
+        var control = await File.ReadAllBytesAsync(controlFile);
+        await RunPostgresToolAsync("postgres", ["--single", "-D", backup, "postgres"]);
+        await File.WriteAllBytesAsync(controlFile, control);
     }
 
     private static async Task RunPostgresToolAsync(string tool, IReadOnlyList<string> arguments, string input = "") =>

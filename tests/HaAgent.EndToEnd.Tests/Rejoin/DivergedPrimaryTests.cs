@@ -35,6 +35,8 @@ public class DivergedPrimaryTests : ClusterTestBase
             }
         );
 
+        var socket = $".s.PGSQL.{oldPrimary.Configuration.PostgresPort}";
+        Assert.True(Path.Exists(Path.Combine(oldPrimary.DataDirectory, socket)));
         var markerFile = Path.Combine(oldPrimary.DataDirectory, "left behind");
         await File.WriteAllTextAsync(markerFile, "", TestContext.Current.CancellationToken);
         Assert.Equal(200, (await oldPrimary.Rest.PostAsync("/reinitialize", [])).StatusCode);
@@ -67,6 +69,43 @@ public class DivergedPrimaryTests : ClusterTestBase
         Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
         Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
         Assert.Equal("on", await successor.QueryAsync("SHOW default_transaction_read_only"));
+    }
+
+    /// <summary>After a partition, a fenced primary runs as a standby, so its timeline must be queried.</summary>
+    [Fact]
+    public async Task RewindsRunningStandby_WhenPgHbaHasNoLocalReplicationLine()
+    {
+        var oldPrimary = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+            }
+        );
+        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
+        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost ()");
+        string[] hba = ["local all all trust", "host all all 127.0.0.1/32 scram-sha-256"];
+        var section = new JsonObject { ["pg_hba"] = new JsonArray(hba[0], hba[1]) };
+        oldPrimary.WriteConfiguration(
+            oldPrimary.Configuration with
+            {
+                LocalOverrides = new() { ["postgresql"] = section },
+            }
+        );
+        await File.WriteAllLinesAsync(Path.Combine(oldPrimary.DataDirectory, "pg_hba.conf"), hba);
+        File.Move(
+            Path.Combine(oldPrimary.DataDirectory, "postmaster.opts"),
+            Path.Combine(oldPrimary.DataDirectory, "standby.signal")
+        );
+        await oldPrimary.RunPgCtlAsync("start", "--log", Path.Combine(oldPrimary.RootDirectory, "manual.log"));
+
+        oldPrimary.Start();
+        await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
+
+        Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
+        Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
     }
 
     private async Task<TestNode> DivergeAndAssertRewoundAsync(ClusterOptions options)

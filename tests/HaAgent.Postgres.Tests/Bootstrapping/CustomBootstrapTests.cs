@@ -42,6 +42,40 @@ public class CustomBootstrapTests
             await File.ReadAllTextAsync(Path.Combine(a.RootDirectory, "post.recovery"), TestServer.Cancellation)
         );
         Assert.DoesNotContain("new password", b.Log.ToString(), StringComparison.Ordinal);
+        Assert.Contains("recovery stopping at restore point \"here\"", b.Log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task WaitsForOperator_WhenRecoveryPausesAtTarget()
+    {
+        await using var a = await StartArchivingPrimaryAsync();
+        await using var b = await OpenWithCustomBootstrapAsync(
+            a,
+            new()
+            {
+                ["restore_command"] = $"cp '{a.RootDirectory}/archive/%f' %p",
+                ["recovery_target_name"] = await WriteAroundRestorePointAsync(a),
+                ["recovery_target_action"] = "pause",
+            }
+        );
+        var oldPassword = a.Options.Superuser.Password;
+
+        var bootstrap = b.Server.InitializeAsync(TestServer.Cancellation);
+        await Eventually.HoldsAsync(
+            "the recovery is paused",
+            TestServer.WaitTimeout,
+            () => b.Log.ToString().Contains("The recovery is paused at its target", StringComparison.Ordinal),
+            TestServer.Cancellation
+        );
+        Assert.Equal(
+            "before true",
+            await b.QueryAsync("SELECT string_agg(x, ' ') || ' ' || pg_is_in_recovery() FROM t", oldPassword)
+        );
+        Assert.Equal("True", await b.QueryAsync("SELECT pg_promote()", oldPassword));
+
+        TestServer.AssertSucceeded(await bootstrap);
+        await b.StartAsync(asPrimary: true);
+        Assert.Equal("before", await b.QueryAsync("SELECT string_agg(x, ' ') FROM t"));
     }
 
     [Fact]
@@ -70,7 +104,7 @@ public class CustomBootstrapTests
             result.Detail,
             StringComparison.Ordinal
         );
-        Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
+        Assert.False(Directory.Exists(b.Options.DataDirectory));
         Assert.False(File.Exists(b.Options.DataDirectory + ".haagent-creating"));
     }
 
@@ -95,22 +129,22 @@ public class CustomBootstrapTests
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bootstrap);
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
-        Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
+        Assert.False(Directory.Exists(b.Options.DataDirectory));
     }
 
     [Fact]
-    public async Task FailsBeforeRestore_WhenTargetActionIsNotPromote()
+    public async Task FailsBeforeRestore_WhenTargetActionIsShutdown()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await OpenWithCustomBootstrapAsync(
             a,
-            new() { ["restore_command"] = "false", ["recovery_target_action"] = "pause" }
+            new() { ["restore_command"] = "false", ["recovery_target_action"] = "shutdown" }
         );
 
         var result = await b.Server.InitializeAsync(TestServer.Cancellation);
 
         Assert.StartsWith(
-            "recovery_target_action = 'pause' in bootstrap.restore.recovery_conf: ",
+            "recovery_target_action = 'shutdown' in bootstrap.restore.recovery_conf: ",
             result.Detail,
             StringComparison.Ordinal
         );
@@ -135,9 +169,11 @@ public class CustomBootstrapTests
     }
 
     /// <summary>Starts a primary with a WAL archive, and takes a base backup of it.</summary>
+    /// <remarks>Its <c>max_connections</c> is above the default, which a hot standby has to match.</remarks>
     private static async Task<TestServer> StartArchivingPrimaryAsync()
     {
-        var a = await TestServer.StartPrimaryAsync(change: configuration =>
+        var limits = JsonNode.Parse("""{ "postgresql": { "parameters": { "max_connections": 120 } } }""")!.AsObject();
+        var a = await TestServer.StartPrimaryAsync(dynamicConfig: limits, change: configuration =>
         {
             var parameters = configuration["postgresql"]!["parameters"]!;
             var archive = Path.Combine((string)parameters["unix_socket_directories"]!, "archive");
@@ -175,7 +211,7 @@ public class CustomBootstrapTests
     private static Task<TestServer> OpenWithCustomBootstrapAsync(
         TestServer a,
         JsonObject? recovery,
-        string script = """cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """
+        string script = """mkdir "$DIRECTORY" && cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """
     ) => TestServer.OpenAsync("b", rootDirectory: a.RootDirectory, change: configuration =>
         {
             var directory = (string)configuration["postgresql"]!["data_dir"]!;

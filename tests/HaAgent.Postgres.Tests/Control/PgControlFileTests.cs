@@ -1,21 +1,29 @@
-using System.Text.Json.Nodes;
+using System.Numerics;
 using HaAgent.Postgres.Control;
-using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Tests.Control;
 
 public class PgControlFileTests
 {
-    /// <summary>The version numbers are those that <c>pg_controldata</c> prints.</summary>
     [Theory]
-    [InlineData(1300)] // PostgreSQL 13 to 16
-    [InlineData(1700)]
-    [InlineData(1800)]
-    public void SupportsControlFileVersion(uint version) =>
-        Assert.True(CapabilityTable.IsSupportedControlFileVersion(version));
+    [InlineData(0x1000028, true)]
+    [InlineData(0x2000028, false)] // A redo pointer never follows its checkpoint.
+    public void AcceptsFutureVersion_OnlyWhenFieldsArePlausible(ulong redo, bool isAccepted)
+    {
+        const int ChecksumOffset = 320;
+        var bytes = new byte[8192];
+        BitConverter.TryWriteBytes(bytes.AsSpan(8), 9900u);
+        BitConverter.TryWriteBytes(bytes.AsSpan(32), 0x1000060UL);
+        BitConverter.TryWriteBytes(bytes.AsSpan(40), redo);
+        BitConverter.TryWriteBytes(bytes.AsSpan(48), 1u);
+        var crc = bytes.Take(ChecksumOffset).Aggregate(uint.MaxValue, BitOperations.Crc32C);
+        BitConverter.TryWriteBytes(bytes.AsSpan(ChecksumOffset), ~crc);
+
+        Assert.Equal(isAccepted, PgControlFile.TryParse(bytes, out _) is not null);
+    }
 
     [Fact]
-    public void RejectsTornFileOrUnknownVersion()
+    public void RejectsTornFileOrOldVersion()
     {
         var bytes = new byte[8192];
         Assert.Null(PgControlFile.TryParse(bytes, out var problem));

@@ -130,6 +130,48 @@ public class CustomReplicaMethodTests
         );
     }
 
+    [Theory]
+    [InlineData("mkdir", false, false, 1)]
+    [InlineData("mkdir", true, false, 1)]
+    [InlineData("mkdir", false, true, 1)]
+    [InlineData("mkdir", true, true, 2)]
+    [InlineData("ls", false, false, 2)]
+    [InlineData("ls", true, true, 1)]
+    public async Task Succeeds_WhetherCommandCreatesOrRequiresDirectory(
+        string program,
+        bool exists,
+        bool keepsData,
+        int expectedRuns
+    )
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        var script = $"""echo >>"$0.runs"; {program} "$DIRECTORY" || exit 1{"\n"}{CopyScript}""";
+        await using var b = await OpenAsync(a, [("ours", script)], section =>
+            section["ours"]!["keep_data"] = keepsData
+        );
+        if (exists)
+        {
+            Directory.CreateDirectory(b.Options.DataDirectory);
+        }
+
+        TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+
+        Assert.Equal(expectedRuns, File.ReadLines(Path.Combine(a.RootDirectory, "ours.runs")).Count());
+    }
+
+    [Fact]
+    public async Task KeepsSymbolicLink_WhenItIsTheDataDirectory()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await OpenAsync(a, [("creates", """mkdir "$DIRECTORY" """), ("ours", CopyScript)]);
+        var volume = Directory.CreateDirectory(Path.Combine(a.RootDirectory, "volume")).FullName;
+        Directory.CreateSymbolicLink(b.Options.DataDirectory, volume);
+
+        TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+
+        Assert.True(File.Exists(Path.Combine(volume, "PG_VERSION")));
+    }
+
     [Fact]
     public async Task RejectsResult_WhenEmptyOrFromAnotherCluster()
     {

@@ -11,9 +11,9 @@ namespace HaAgent.Postgres.Tests.Settings;
 public class SocketInDataDirectoryTests
 {
     [Theory]
-    [InlineData(StopMode.Fast)]
-    [InlineData(StopMode.Immediate)]
-    public async Task MovesSocketOutSoThatRewindWorks(StopMode stopMode)
+    [InlineData(".", StopMode.Fast)]
+    [InlineData("pg_sockets", StopMode.Immediate)]
+    public async Task KeepsSocketInPlaceAndRewinds(string directory, StopMode stopMode)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: SetSocketDirectory);
         await using var b = await a.StartReplicaAsync("b", SetSocketDirectory);
@@ -25,24 +25,26 @@ public class SocketInDataDirectoryTests
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}\n{a.Log}");
         await a.StartAsync(asPrimary: false, b.Upstream);
         Assert.Equal("shared", await a.QueryAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
+        Assert.All([a.Options, b.Options], options =>
+            Assert.True(Path.Exists(Path.Combine(options.DataDirectory, directory, $".s.PGSQL.{options.Port}")))
+        );
+
+        void SetSocketDirectory(JsonObject configuration) =>
+            configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = directory;
     }
 
     [Fact]
-    public async Task AbortsRewindWithoutChanges_WhenLeaderHasSocketInDataDirectory()
+    public async Task ConnectsThroughAbsoluteDirectory_WhenRelativeOneComesFirst()
     {
-        await using var a = await TestServer.StartPrimaryAsync();
-        await using var b = await a.StartReplicaAsync("b");
-        await ForceSocketIntoDataDirectoryAsync(b, asPrimary: false, a.Upstream);
-        await DivergenceSetup.DivergeAsync(a, b);
-        await a.StopAsync();
+        await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
+        {
+            var section = configuration["postgresql"]!;
+            section["parameters"]!["unix_socket_directories"] =
+                $".,{section["parameters"]!["unix_socket_directories"]}";
+            section["pg_hba"] = new JsonArray("local all all scram-sha-256");
+        });
 
-        var result = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
-
-        Assert.Equal(RewindOutcome.NotPossible, result.Outcome);
-        Assert.Contains($".s.PGSQL.{b.Options.Port}", result.Detail, StringComparison.Ordinal);
-        Assert.False(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).IsDamaged);
-        await a.StartAsync(asPrimary: true);
-        Assert.Equal("lost,shared", await a.QueryAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
+        Assert.False((await a.ProbeAsync()).InRecovery);
     }
 
     /// <summary>
@@ -52,8 +54,9 @@ public class SocketInDataDirectoryTests
     [Fact]
     public async Task Starts_WhenBaseBackupContainsSocketLockFile()
     {
-        await using var a = await TestServer.StartPrimaryAsync();
-        await ForceSocketIntoDataDirectoryAsync(a, asPrimary: true);
+        await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
+            configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = "."
+        );
         await using var b = await a.StartReplicaAsync("b", configuration =>
         {
             configuration["postgresql"]!["listen"] = $"127.0.0.2:{a.Options.Port}";
@@ -62,26 +65,5 @@ public class SocketInDataDirectoryTests
 
         var lockFile = Assert.Single(Directory.EnumerateFiles(b.Options.DataDirectory, ".s.PGSQL.*.lock"));
         Assert.Equal($"{b.Pid}", (await File.ReadAllLinesAsync(lockFile, TestServer.Cancellation))[0]);
-    }
-
-    private static void SetSocketDirectory(JsonObject configuration) =>
-        configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = ".";
-
-    /// <summary>
-    /// Simulates a server that was started by another tool, or by an agent that did not move the socket.
-    /// </summary>
-    private static async Task ForceSocketIntoDataDirectoryAsync(
-        TestServer server,
-        bool asPrimary,
-        Upstream? follow = null
-    )
-    {
-        await server.StopAsync();
-        await File.AppendAllTextAsync(
-            Path.Combine(server.Options.DataDirectory, "postgresql.auto.conf"),
-            "unix_socket_directories = '.'\n",
-            TestServer.Cancellation
-        );
-        await server.StartAsync(asPrimary, follow);
     }
 }

@@ -3,36 +3,23 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Tests.ConfigFiles;
 using HaAgent.Postgres.Tests.Support;
-using Npgsql;
 
 namespace HaAgent.Postgres.Tests.Sql;
 
 public class LocalReplicationConnectionTests
 {
-    [Fact]
-    public async Task UsesSocket_OnlyWhenUseUnixSocketReplIsSet()
+    [Theory]
+    [InlineData(false, "host all postgres 127.0.0.1/32 scram-sha-256")]
+    [InlineData(true, "local all postgres scram-sha-256")]
+    public async Task ReadsTimeline_WhenPgHbaHasNoReplicationLine(bool useSocket, string line)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
         {
-            var section = configuration["postgresql"]!;
-            section["use_unix_socket"] = false;
-            section["use_unix_socket_repl"] = true;
-            section["pg_hba"] = new JsonArray(
-                "local all all scram-sha-256",
-                "host all all 127.0.0.1/32 scram-sha-256",
-                "local replication all scram-sha-256"
-            );
+            configuration["postgresql"]!["use_unix_socket"] = useSocket;
+            configuration["postgresql"]!["pg_hba"] = new JsonArray(line);
         });
-        Assert.Equal(1u, await QueryTimelineAsync(a));
 
-        CustomConfigFileTests.Configure(a, section =>
-        {
-            section["use_unix_socket"] = true;
-            section["use_unix_socket_repl"] = false;
-        });
-        var error = await Assert.ThrowsAsync<PostgresException>(() => QueryTimelineAsync(a));
-        Assert.Equal(PostgresErrorCodes.InvalidAuthorizationSpecification, error.SqlState);
-        Assert.Contains("127.0.0.1", error.MessageText, StringComparison.Ordinal);
+        Assert.Equal(1u, await QueryTimelineAsync(a));
     }
 
     [Fact]
@@ -40,7 +27,6 @@ public class LocalReplicationConnectionTests
     {
         await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
         {
-            configuration["postgresql"]!["use_unix_socket_repl"] = true;
             configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = "";
         });
         Assert.Equal(1u, await QueryTimelineAsync(a));

@@ -257,7 +257,7 @@ internal sealed class TestServer : IAsyncDisposable
     {
         var connections = new PostgresConnections(() => Server.Configuration);
         var loginFailures = new LoginFailureReporter(Assert.Fail, Clock);
-        var timelines = new ReplicaTimelineTracker(new ReplayTimelineQuery(connections, Clock), loginFailures, Clock);
+        var timelines = new ReplicaTimelineTracker(new ReplayTimelineQuery(connections, Clock), Clock);
         return new PostgresProbe(connections, loginFailures, timelines, Clock);
     }
 

@@ -27,7 +27,7 @@ public class PostgresVersionTests
         Assert.All(Enum.GetValues<PostgresCapability>(), capability =>
             Assert.Contains(CapabilityTable.Rows, row => row.Capability == capability)
         );
-        Assert.False(new PostgresVersion(120022).IsSupported);
+        Assert.True(new PostgresVersion(990000).Has(PostgresCapability.RewindConfigFile));
         Assert.False(PostgresVersion.TryParse("nothing", out _));
     }
 }

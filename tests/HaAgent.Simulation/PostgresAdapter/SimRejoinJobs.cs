@@ -356,6 +356,7 @@ internal sealed class SimRejoinJobs(
                 Local = minimum,
                 LocalInRecovery = true,
             },
+            _ when Directory.HasBackupLabel => new() { Local = control.Checkpoint, LocalInRecovery = true },
             ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown => new()
             {
                 Local = control.Checkpoint,

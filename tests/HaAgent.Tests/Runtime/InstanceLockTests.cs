@@ -1,7 +1,5 @@
-using System.Reflection;
 using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
-using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 using HaAgent.Testing;
@@ -78,10 +76,8 @@ public class InstanceLockTests
         var options = AgentOptions.Load(LocalConfiguration.Load(file, environment), environment);
         using var log = new BlockableSink().CreateLog(options.Log);
 
-        // Invalid settings are rejected earlier, so inject an I/O error into the first step of opening PostgreSQL.
-        typeof(PostgresOptions)
-            .GetField("_fallbackSocketDirectory", BindingFlags.Instance | BindingFlags.NonPublic)!
-            .SetValue(options.Postgres, new Lazy<string>(() => throw new IOException("injected")));
+        // Invalid settings are rejected earlier, so cause an I/O error in the first step of opening PostgreSQL.
+        File.CreateSymbolicLink(options.Postgres.DataDirectory + ".haagent-running", "/proc/self/mem");
 
         await Assert.ThrowsAsync<IOException>(() => AgentComposition.OpenAsync(options, log));
         using var next = InstanceLock.Acquire(options.RunDirectory, options.Postgres.DataDirectory);

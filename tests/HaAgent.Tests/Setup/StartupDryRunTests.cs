@@ -13,12 +13,51 @@ namespace HaAgent.Tests.Setup;
 /// </summary>
 public sealed class StartupDryRunTests : IDisposable
 {
+    private const string LongName =
+        "a-directory-whose-name-leaves-no-room-for-the-name-of-the-socket-within-the-limit-of-the-kernel";
+
     private readonly TempDirectory _directory = TempDirectory.Create("dry-run");
 
     public void Dispose() => _directory.Dispose();
 
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("""{ "postgresql": { "parameters": { "unix_socket_directories": "., .., sockets, @name" } } }""")]
+    [InlineData(
+        """{ "bootstrap": { "method": "x", "x": { "command": "x", "recovery_conf": { "recovery_target_action": "pause" } } } }"""
+    )]
+    public async Task FindsNothing_WhenStartWouldSucceed(string change)
+    {
+        var result = await RunAsync(change);
+        Assert.Empty(result.Problems.Concat(result.Warnings));
+    }
+
     [Fact]
-    public async Task FindsNothing_WhenStartWouldSucceed() => Assert.Empty(await FindProblemsAsync("{}"));
+    public async Task NamesResolvedPath_WhenRelativeSocketDirectoryIsMissing() =>
+        Assert.StartsWith(
+            $"postgresql.parameters.unix_socket_directories = '{_directory.Path}/run': there is no such directory.",
+            Assert.Single(
+                await FindProblemsAsync(
+                    """{ "postgresql": { "parameters": { "unix_socket_directories": ".,../run" } } }"""
+                )
+            ),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public async Task OnlyWarns_WhenPostgresIsNewerThanTested()
+    {
+        foreach (var tool in (string[])["postgres", "initdb", "pg_ctl", "pg_controldata", "pg_basebackup"])
+        {
+            File.WriteAllText(_directory.GetFilePath(tool), "#!/bin/sh\necho 'postgres (PostgreSQL) 99beta1'\n");
+            File.SetUnixFileMode(_directory.GetFilePath(tool), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        }
+
+        var result = await RunAsync($$"""{ "postgresql": { "bin_dir": "{{_directory.Path}}" } }""");
+
+        Assert.Empty(result.Problems);
+        Assert.Contains("is PostgreSQL 99, and", Assert.Single(result.Warnings), StringComparison.Ordinal);
+    }
 
     [Theory]
     [InlineData(
@@ -65,6 +104,18 @@ public sealed class StartupDryRunTests : IDisposable
         """{ "bootstrap": { "initdb": ["pgdata"] } }""",
         "bootstrap.initdb = 'pgdata': is set by the agent itself; remove it."
     )]
+    [InlineData(
+        $$"""{ "postgresql": { "parameters": { "unix_socket_directories": "{{LongName}}" } } }""",
+        $"postgresql.parameters.unix_socket_directories = '{LongName}': the path of the socket would be longer"
+    )]
+    [InlineData(
+        """{ "bootstrap": { "method": "x", "x": { "command": "x", "recovery_conf": { "recovery_target_action": "shutdown" } } } }""",
+        "recovery_target_action = 'shutdown' in bootstrap.x.recovery_conf: "
+    )]
+    [InlineData(
+        """{ "bootstrap": { "method": "x", "x": { "command": "x", "recovery_conf": { "recovery_target": "immediate", "recovery_target_xid": 7 } } } }""",
+        "recovery_target and recovery_target_xid in bootstrap.x.recovery_conf: "
+    )]
     [InlineData("""{ "etcd3": { "protocol": "ftp" } }""", "etcd3.protocol = 'ftp': must be http or https.")]
     [InlineData("""{ "etcd3": { "username": "root" } }""", "etcd3.password: is required when username is set.")]
     [InlineData("""{ "haagent": { "guard": "perhaps" } }""", "haagent.guard = 'perhaps': must be on or off.")]
@@ -85,8 +136,8 @@ public sealed class StartupDryRunTests : IDisposable
         "warning: bootstrap.dcs.postgresql.parameters.max_connections = '20': must be a whole number from 25"
     )]
     [InlineData(
-        """{ "postgresql": { "parameters": { "unix_socket_directories": "." } } }""",
-        "warning: postgresql.parameters.unix_socket_directories = '.' is in the data directory"
+        $$"""{ "postgresql": { "parameters": { "unix_socket_directories": ".,{{LongName}}" } } }""",
+        $"warning: postgresql.parameters.unix_socket_directories = '.,{LongName}': the path of a socket in "
     )]
     [InlineData(
         """{ "watchdog": { "mode": "required", "device": "/nowhere/watchdog" } }""",

@@ -182,6 +182,18 @@ internal static class StoppedServerExamples
         ),
         Expect<JobSpec.CheckDivergence>(
             ReasonId.CheckingDivergence,
+            "A backup of a former primary was restored, and the leader is on a newer timeline",
+            StoppedReplica(RewindState.CheckDue)
+                .WithDirectory(Crashed with { HasBackupLabel = true })
+                .WithCluster(c =>
+                    c with
+                    {
+                        Members = [Given.CreateMember("a", PostgresRole.Primary) with { Timeline = new(2) }],
+                    }
+                )
+        ),
+        Expect<JobSpec.CheckDivergence>(
+            ReasonId.CheckingDivergence,
             "A former primary has shut down cleanly, and its divergence check is due",
             StoppedReplica(RewindState.CheckDue).WithDirectory(Crashed with { State = ControlState.ShutDown })
         ),

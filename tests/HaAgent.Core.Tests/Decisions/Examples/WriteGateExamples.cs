@@ -43,6 +43,11 @@ internal static class WriteGateExamples
             WithRestoredData(CrashedLeader())
         ),
         Expect<ReleaseLock>(
+            ReasonId.DataBehind,
+            "A base backup was restored over the leader's data directory",
+            WithRestoredData(WithBackupLabel(CrashedLeader()))
+        ),
+        Expect<ReleaseLock>(
             ReasonId.PeerHasMoreWal,
             "A standby has WAL that the stopped primary lacks",
             CrashedLeader().WithAllPeersPolled().WithPeer("b", DefaultLsn + 8)
@@ -277,6 +282,9 @@ internal static class WriteGateExamples
         given.WithDirectory(given.Build().Directory()! with { WalEnd = end });
 
     private static Given WithDcsRollback(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
+
+    private static Given WithBackupLabel(Given given) =>
+        given.WithDirectory(given.Build().Directory()! with { HasBackupLabel = true });
 
     private static Given WithRestoredData(Given given) =>
         given.WithState(s =>
