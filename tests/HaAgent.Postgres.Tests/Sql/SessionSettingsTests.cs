@@ -25,7 +25,7 @@ public class SessionSettingsTests
         ("temp_file_limit", "0"),
         ("work_mem", "64kB"),
         ("client_encoding", "SJIS"),
-        ("standard_conforming_strings", "off"),
+        ("standard_conforming_strings", PostgresInstallation.Major < 19 ? "off" : "on"), // 19 allows only "on".
         ("bytea_output", "escape"),
         ("extra_float_digits", "-15"),
         ("DateStyle", "German"),

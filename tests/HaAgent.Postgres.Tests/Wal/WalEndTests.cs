@@ -5,6 +5,7 @@ using HaAgent.Core.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Postgres.Wal;
 using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Wal;
@@ -132,6 +133,7 @@ public sealed class WalEndTests
     [Fact]
     public async Task IsOnNewTimeline_AfterPromotionWithoutCheckpoint()
     {
+        Assert.SkipWhen(PostgresInstallation.Major >= 19, "Since version 19, a promotion waits for the checkpointer.");
         await using var a = await StartPrimaryWithoutAutovacuumAsync();
         await a.StopAsync();
         await a.StartAsync(asPrimary: false);
