@@ -31,12 +31,14 @@ public abstract class MixedClusterTestBase(PatroniRelease release) : ClusterTest
         Patroni,
     }
 
+    protected PatroniRelease Release => release;
+
     /// <summary>Starts one node for each product, and returns the first node, which is the leader.</summary>
     protected async Task<TestNode> StartAsync(JsonObject settings, params Product[] products)
     {
         try
         {
-            _patroni = await PatroniInstallation.GetAsync(release);
+            _patroni = await PatroniInstallation.GetAsync(Release);
         }
         catch (PatroniUnavailableException e) when (Environment.GetEnvironmentVariable("CI") is null)
         {

@@ -34,6 +34,12 @@ public abstract class RollingMigrationTests(PatroniRelease release, string synch
 
     private bool IsSynchronous => synchronousMode != "off";
 
+    /// <summary>
+    /// With a logical slot, Patroni 3.0.2 clears <c>synchronous_standby_names</c> when it starts beside a running
+    /// primary. docs/migration.md therefore prescribes a switchover for the way back.
+    /// </summary>
+    private bool ClearsStandbyNamesAtStartup => Release == PatroniRelease.Oldest && IsSynchronous;
+
     [Fact]
     public async Task KeepsRowsAndSlots_WhenMigratingToHaAgentAndBack()
     {
@@ -44,6 +50,7 @@ public abstract class RollingMigrationTests(PatroniRelease release, string synch
         await MigrateAsync(primary, writer, from: Product.HaAgent, to: Product.Patroni);
 
         await writer.StopAsync();
+        primary = await Cluster.WaitForLeaderAsync(StepTimeout);
         await TestCluster.WaitUntilCaughtUpAsync(primary, GetOthers(primary), StepTimeout);
         foreach (var node in Cluster.Nodes)
         {
@@ -57,7 +64,7 @@ public abstract class RollingMigrationTests(PatroniRelease release, string synch
         );
         await AssertNoSplitBrainAsync();
         TestArtifacts.RecordMeasurement(
-            $"{GetType().Name}: failed attempts during two lost hosts and two switchovers",
+            $"{GetType().Name}: failed attempts during the failovers and switchovers",
             $"{writer.FailureCount}, with {writer.AcknowledgedRows.Count} rows acknowledged",
             "none while an agent is replaced"
         );
@@ -99,6 +106,16 @@ public abstract class RollingMigrationTests(PatroniRelease release, string synch
         await SwitchOverAsync(ctl: from, primary);
         await WaitUntilSteadyAsync(primary);
         await writer.WaitForCommitAsync(StepTimeout);
+
+        if (to == Product.Patroni && ClearsStandbyNamesAtStartup)
+        {
+            var successor = GetOthers(primary).First();
+            await SwitchOverAsync(Product.HaAgent, successor);
+            await WaitUntilSteadyAsync(successor);
+            await writer.WaitForCommitAsync(StepTimeout);
+            await AssertNoWriteFailsAsync(successor, writer, () => ReplaceReplicaAgentAsync(primary, to));
+            return;
+        }
 
         await AssertNoWriteFailsAsync(primary, writer, () => ReplacePrimaryAgentAsync(primary, to));
     }
