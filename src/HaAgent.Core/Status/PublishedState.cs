@@ -124,6 +124,12 @@ public static class PublishedState
 
     private static PostgresState GetStateWhileStopped(NodeView view)
     {
+        // During a pause, the operator stops the server in any mode, and an immediate shutdown looks like a crash.
+        if (view.IsPaused())
+        {
+            return PostgresState.Stopped;
+        }
+
         if (view.State.Server.LastStartFailure is not null)
         {
             return PostgresState.StartFailed;

@@ -70,11 +70,10 @@ public class StatusPublisherTests
     [InlineData(ControlState.InProduction, PostgresState.Crashed)]
     [InlineData(ControlState.InArchiveRecovery, PostgresState.Crashed)]
     [InlineData(ControlState.ShuttingDown, PostgresState.Crashed)]
-    public void DerivesStateFromControlFile_WhenServerWasStoppedExternally(ControlState found, PostgresState expected)
+    public void DerivesStateFromControlFile_UnlessPaused(ControlState found, PostgresState expected)
     {
         var ended = Given
             .Stopped()
-            .Paused()
             .WithState(s => s.With(new() { HasResponded = true }))
             .With(current =>
                 current with
@@ -85,7 +84,8 @@ public class StatusPublisherTests
                     },
                 }
             );
-        Assert.Equal(expected, Publish(ended).State);
+        Assert.Equal(expected, PublishedState.GetState(ended));
+        Assert.Equal(PostgresState.Stopped, Publish(ended.Paused()).State);
     }
 
     [Fact]

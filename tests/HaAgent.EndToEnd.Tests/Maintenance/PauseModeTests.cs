@@ -20,7 +20,7 @@ public class PauseModeTests : ClusterTestBase
         await RunCtlAsync("pause", "--wait");
 
         // The operator stops the primary. The agents must neither restart that server nor promote a replica.
-        await leader.RunPgCtlAsync("stop", "--mode=fast");
+        await leader.RunPgCtlAsync("stop", "--mode=immediate");
         var rows = writer.AcknowledgedRows.Count;
         await Eventually.HoldsAsync(
             "the agent releases the leader lock of its stopped server",
@@ -30,6 +30,7 @@ public class PauseModeTests : ClusterTestBase
         await Cluster.WaitForCyclesAsync(3, LongTimeout);
         Assert.Empty(await Cluster.GetWritableNodesAsync());
         Assert.Null(leader.FindPostmasterPid());
+        Assert.Equal("stopped", (string?)(await leader.GetPublishedStatusAsync())["state"]);
         Assert.Equal(rows, writer.AcknowledgedRows.Count); // no node was writable in the meantime
 
         await leader.RunPgCtlAsync("start", $"--log={Path.Combine(leader.RootDirectory, "by-hand.log")}");
