@@ -94,9 +94,14 @@ internal static class JobDecisions
             : view.Settings.PgCtlTimeout;
     }
 
-    /// <summary>Returns <c>primary_stop_timeout</c>, or null if it is not set.</summary>
+    /// <summary>
+    /// Returns <c>primary_stop_timeout</c>, or null if it is not set. As in Patroni, the setting applies only in
+    /// synchronous mode.
+    /// </summary>
     public static TimeSpan? GetStopTimeout(NodeView view) =>
-        view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
+        view.Settings.Sync.IsOn && view.Settings.PrimaryStopTimeout > TimeSpan.Zero
+            ? view.Settings.PrimaryStopTimeout
+            : null;
 
     /// <summary>
     /// Returns the job label for a start as standby. The label mentions a failure only if the server stopped

@@ -17,7 +17,7 @@ namespace HaAgent.Core.Rules;
 /// </summary>
 internal static class HandoverRules
 {
-    /// <summary>How long candidates have to confirm the final LSN if <c>primary_stop_timeout</c> is not set.</summary>
+    /// <summary>How long candidates have to confirm the final LSN without <c>primary_stop_timeout</c>.</summary>
     private static readonly TimeSpan DefaultConfirmationTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(1);

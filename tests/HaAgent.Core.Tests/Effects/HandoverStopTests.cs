@@ -89,22 +89,18 @@ public class HandoverStopTests
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(25)]
-    public void UsesPrimaryStopTimeout_WhenSet(int seconds)
+    [InlineData(0, true, null)]
+    [InlineData(25, true, 25)]
+    [InlineData(25, false, null)]
+    public void UsesPrimaryStopTimeout_OnlyInSynchronousMode(int seconds, bool isSynchronous, int? expected)
     {
-        var limit = Assert
-            .IsType<JobSpec.StopForHandover>(
-                Given
-                    .Primary()
-                    .WithSettings(s => s with { PrimaryStopTimeout = TimeSpan.FromSeconds(seconds) })
-                    .WithFailoverRequest("a", "b")
-                    .WithPeer("b", Given.DefaultLsn.Value)
-                    .AssertDecisionType<Decision.StartJob>()
-                    .Job
-            )
-            .Timeout;
-        Assert.Equal(seconds > 0 ? TimeSpan.FromSeconds(seconds) : null, limit);
+        var primary = isSynchronous ? Given.Primary().WithSyncStandbys(0, "b") : Given.Primary();
+        var decision = primary
+            .WithSettings(s => s with { PrimaryStopTimeout = TimeSpan.FromSeconds(seconds) })
+            .WithFailoverRequest("a", "b")
+            .WithPeer("b", Given.DefaultLsn.Value)
+            .AssertDecisionType<Decision.StartJob>();
+        Assert.Equal(expected, (int?)Assert.IsType<JobSpec.StopForHandover>(decision.Job).Timeout?.TotalSeconds);
     }
 
     [Fact]

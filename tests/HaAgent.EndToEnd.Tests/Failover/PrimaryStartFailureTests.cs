@@ -18,10 +18,10 @@ public class PrimaryStartFailureTests : ClusterTestBase
             new ClusterOptions
             {
                 LoopWaitSeconds = 1,
-                DcsOverrides = new() { ["primary_stop_timeout"] = 2 },
+                DcsOverrides = new() { ["primary_stop_timeout"] = 2, ["synchronous_mode"] = "quorum" },
             }
         );
-        await Cluster.EnableQuorumCommitAsync();
+        await WaitForSyncStandbysAsync(2);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
@@ -30,6 +30,7 @@ public class PrimaryStartFailureTests : ClusterTestBase
         var second = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: first);
         File.SetUnixFileMode(first.DataDirectory, OwnerOnly);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await WaitForSyncStandbysAsync(2);
         await writer.WaitForCommitAsync(ShortTimeout);
 
         File.SetUnixFileMode(second.DataDirectory, WorldWritable);

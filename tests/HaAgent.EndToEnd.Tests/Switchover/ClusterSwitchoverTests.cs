@@ -154,7 +154,13 @@ public class ClusterSwitchoverTests : ClusterTestBase
     [Fact]
     public async Task FailsAndKeepsOldPrimary_WhenShutdownHangs()
     {
-        var oldLeader = await StartAsync(new ClusterOptions { DcsOverrides = new() { ["primary_stop_timeout"] = 2 } });
+        var oldLeader = await StartAsync(
+            new ClusterOptions
+            {
+                DcsOverrides = new() { ["primary_stop_timeout"] = 2, ["synchronous_mode"] = true },
+            }
+        );
+        await WaitForSyncStandbysAsync(1);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         await using var suspendedSession = await oldLeader.ConnectAsync();
