@@ -1,3 +1,4 @@
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
@@ -21,7 +22,9 @@ internal static class CallbackPlanner
                 IsRestarting = IsRestartInProgress(view, previous),
             }
             : null;
-        if (view.State.Operation is Bootstrap)
+
+        // The role is not known until the bootstrap has created the first leader lock.
+        if (view.State.Operation is Bootstrap || view.State.Leadership.PendingDcsRequest == DcsRequest.ForceAcquiring)
         {
             return (reported, null);
         }
@@ -63,16 +66,39 @@ internal static class CallbackPlanner
         AppliedConfiguration? before,
         AppliedConfiguration applied,
         CallbackState? reported
-    ) =>
-        before?.Pid == applied.Pid && before.AsPrimary == applied.AsPrimary && reported?.Pid == applied.Pid
-            ? new Callback(CallbackKind.OnReload, reported.Role)
-            : null;
+    )
+    {
+        if (before?.Pid != applied.Pid || reported?.Pid != applied.Pid)
+        {
+            return null;
+        }
 
-    /// <summary>
-    /// Returns whether this node is the standby leader. During a DCS outage, the last reported role is used.
-    /// </summary>
-    private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
-        view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();
+        var isRoleChange = before.AsPrimary != applied.AsPrimary || FollowsRemote(before) != FollowsRemote(applied);
+        return isRoleChange ? null : new Callback(CallbackKind.OnReload, reported.Role);
+
+        static bool FollowsRemote(AppliedConfiguration configuration) => configuration.Follow?.Remote is not null;
+    }
+
+    /// <summary>Returns whether the callbacks must regard this standby as the standby leader.</summary>
+    /// <remarks>
+    /// A standby leader becomes a replica only when it releases the lock or another member takes the lock. It keeps its
+    /// role while it waits for its promotion, while the agent shuts down, and while the DCS is unavailable.
+    /// </remarks>
+    private static bool IsStandbyLeader(NodeView view, CallbackState? reported)
+    {
+        if (reported?.Role != PostgresRole.StandbyLeader)
+        {
+            return !view.IsDcsUnavailable() && view.IsStandbyLeader();
+        }
+
+        if (view.IsDcsUnavailable() || view.HasLeaderKey() || view.State.IsShutdownRequested)
+        {
+            return true;
+        }
+
+        var hasReleasedLock = view.At < view.State.Leadership.AbstainUntil;
+        return view.IsLeaderless() && !hasReleasedLock;
+    }
 
     private static (CallbackState? Reported, Callback? Callback) PlanForRunningServer(
         CallbackState? reported,
@@ -109,8 +135,8 @@ internal static class CallbackPlanner
             return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
         }
 
-        // A crashed primary may restart in a moment. Do not report a demotion until this node has lost the leader lock.
-        var hasLostLock = reported.Role == PostgresRole.Primary && !view.HasLease();
+        // A crashed leader may restart in a moment. Do not report a demotion until this node has lost the leader lock.
+        var hasLostLock = reported.Role is PostgresRole.Primary or PostgresRole.StandbyLeader && !view.HasLease();
         return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
             ? (
                 new CallbackState(PostgresRole.Demoted, 0),

@@ -15,6 +15,7 @@ public class CallbackPlannerTests
     private const int EarlierPid = 4000;
     private static readonly CallbackState Primary = new(PostgresRole.Primary, Pid);
     private static readonly CallbackState Replica = new(PostgresRole.Replica, Pid);
+    private static readonly CallbackState StandbyLeader = new(PostgresRole.StandbyLeader, Pid);
 
     [Fact]
     public void RunsOnStart_WhenNothingWasReportedYet()
@@ -49,6 +50,25 @@ public class CallbackPlannerTests
                 Replica
             )
         );
+
+    [Fact]
+    public void KeepsStandbyLeaderRole_UntilLockIsReleasedOrTaken()
+    {
+        static Given Leaderless() => Given.Replica().InStandbyCluster().WithoutLeader();
+        static Given Released() => Leaderless().WithState(s => s.With(new() { AbstainUntil = Instant.Never }));
+
+        // standby_cluster has been removed, and the promotion is about to begin.
+        Assert.Null(GetCallback(Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero), StandbyLeader));
+        Assert.Null(
+            GetCallback(Released().WithState(s => s.With(new() { IsShutdownRequested = true })), StandbyLeader)
+        );
+        // The lock has expired, and this node may acquire it again.
+        Assert.Null(GetCallback(Leaderless(), StandbyLeader));
+
+        Assert.Equal("on_role_change replica", GetCallback(Released(), StandbyLeader));
+        Assert.Equal("on_role_change replica", GetCallback(Given.Replica().InStandbyCluster(), StandbyLeader));
+        Assert.Equal("on_role_change demoted", GetCallback(Given.Stopped().InStandbyCluster(), StandbyLeader));
+    }
 
     [Fact]
     public void DoesNotReportPrimary_WithoutLeaderLock()
