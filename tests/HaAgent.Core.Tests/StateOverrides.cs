@@ -256,6 +256,10 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.WalProgress), value);
     }
+    public Instant? SlotsCopyableSince
+    {
+        set => Set(nameof(NodeState.SlotsCopyableSince), value);
+    }
     public Instant? StopPlannedSince
     {
         set => Set(nameof(NodeState.StopPlannedSince), value);

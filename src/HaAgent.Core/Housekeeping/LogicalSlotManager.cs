@@ -26,15 +26,15 @@ internal sealed class LogicalSlotManager(
     private readonly SlotSpaceMonitor _spaceMonitor = new(postgres, loop);
     private readonly SortedSet<string> _copiesLackingWal = new(StringComparer.Ordinal);
     private readonly List<string> _failedCopies = [];
-    private (int Pid, bool InRecovery, bool FollowsPrimary) _lastState;
+    private (int Pid, bool InRecovery, bool FollowsPrimary, string SlotNames) _lastState;
     private bool _isBusy;
     private string _lastProblems = "";
     private string _lastNameConflicts = "";
 
     /// <summary>
-    /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start or a role change. No
-    /// round starts while the previous round is running or slots cannot be changed. The disk space check and the
-    /// reminders about lost slots run whether or not a round starts.
+    /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start, a role change or the
+    /// addition of a slot. No round starts while the previous round is running or slots cannot be changed. The disk
+    /// space check and the reminders about lost slots run whether or not a round starts.
     /// </summary>
     public void Start(NodeView view)
     {
@@ -50,7 +50,7 @@ internal sealed class LogicalSlotManager(
             return;
         }
 
-        var state = (pid, sql.InRecovery, view.IsLeaderRunningPrimary());
+        var state = (pid, sql.InRecovery, view.IsLeaderRunningPrimary(), ListAvailableSlots(view, sql));
         if (!view.IsTick && state == _lastState)
         {
             return;
@@ -117,6 +117,17 @@ internal sealed class LogicalSlotManager(
             ? GetAdvances(sql, [.. WantedSlots.GetLogical(view, sql, cluster)], cluster.Status.Slots)
             : [];
     }
+
+    /// <summary>
+    /// Lists the configured logical slots. On a replica, the list has only those that the leader has published.
+    /// </summary>
+    private static string ListAvailableSlots(NodeView view, SqlReading.Answered sql) =>
+        string.Join(
+            ',',
+            from slot in view.Settings.PermanentSlots
+            where !slot.IsPhysical && (!sql.InRecovery || view.Cluster?.Status.Slots.ContainsKey(slot.Name) == true)
+            select slot.Name
+        );
 
     /// <summary>Returns the changes that advance the copies to the positions of the leader's slots.</summary>
     /// <remarks>

@@ -8,10 +8,14 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per <c>loop_wait</c> if they have changed.
+/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per <c>loop_wait</c> if they have changed. A
+/// new logical slot is published at once, because the replicas copy only published slots.
 /// </summary>
 internal static class StatusRecordTask
 {
+    /// <summary>Keeps a failing write from being repeated in a tight loop.</summary>
+    private static readonly TimeSpan MinWriteInterval = TimeSpan.FromMilliseconds(250);
+
     public static HousekeepingTask? GetIfDue(NodeView view)
     {
         var isLeaderWithoutJob = view.HasLease() && view.HasLeaderKey() && view.Job is null;
@@ -24,7 +28,9 @@ internal static class StatusRecordTask
             return null;
         }
 
-        if (!MemberRecordTask.IsPeriodicWorkDue(view, view.State.Housekeeping.StatusWrittenAt))
+        var writtenAt = view.State.Housekeeping.StatusWrittenAt;
+        var isUrgent = view.At >= writtenAt + MinWriteInterval && HasUnpublishedLogicalSlot(view, sql);
+        if (!isUrgent && !MemberRecordTask.IsPeriodicWorkDue(view, writtenAt))
         {
             return null;
         }
@@ -50,6 +56,13 @@ internal static class StatusRecordTask
         );
         return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
     }
+
+    private static bool HasUnpublishedLogicalSlot(NodeView view, SqlReading.Answered sql) =>
+        sql.Slots.Any(slot =>
+            slot is { IsPhysical: false, IsFailover: false, ConfirmedFlush.IsKnown: true }
+            && view.Settings.PermanentSlots.Any(slot.Matches)
+            && view.Cluster?.Status.Slots.ContainsKey(slot.Name) == false
+        );
 
     /// <summary>
     /// Returns the highest LSN that each member has flushed. An entry remains after the member disconnects.

@@ -38,7 +38,8 @@ public sealed partial record NodeState
                 view.At
             ),
         };
-        state = state with { StopPlannedSince = IsStopPlanned(view) ? StopPlannedSince ?? view.At : null };
+        state = state.TrackCopyableSlots(view);
+        state = state.TrackPlannedStop(view with { State = state });
         state = state.RevokeLostAuthority(view with { State = state });
         return state.TrackPromotion(view with { State = state });
     }
@@ -62,6 +63,18 @@ public sealed partial record NodeState
         || (
             view.HasOtherLeader() && view.Cluster?.LeaderMember is { IsRunning: true, Role: PostgresRole.StandbyLeader }
         );
+
+    private NodeState TrackCopyableSlots(NodeView view) =>
+        this with
+        {
+            SlotsCopyableSince = WantedSlots.GetCopyableSlots(view).IsEmpty ? null : SlotsCopyableSince ?? view.At,
+        };
+
+    private NodeState TrackPlannedStop(NodeView view) =>
+        this with
+        {
+            StopPlannedSince = IsStopPlanned(view) ? StopPlannedSince ?? view.At : null,
+        };
 
     private bool IsStopPlanned(NodeView view)
     {

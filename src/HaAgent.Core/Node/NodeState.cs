@@ -101,6 +101,9 @@ public sealed partial record NodeState
     /// <summary>Since when a stop of the running server has been planned; null if no stop is planned.</summary>
     public Instant? StopPlannedSince { get; private init; }
 
+    /// <summary>Since when this replica has been able to copy a missing logical slot; null if it cannot.</summary>
+    public Instant? SlotsCopyableSince { get; private init; }
+
     /// <summary>Whether another running agent uses this node's name.</summary>
     public bool IsNameTaken { get; private init; }
 }

@@ -85,7 +85,11 @@ internal static class WantedSlots
     /// Returns the logical slots that this replica should copy from the leader now. Copying requires a restart of the
     /// replica.
     /// </summary>
-    public static ImmutableArray<PermanentSlot> GetSlotsToCopy(NodeView view)
+    public static ImmutableArray<PermanentSlot> GetSlotsToCopy(NodeView view) =>
+        GetCopyDeadline(view) is null ? GetCopyableSlots(view) : [];
+
+    /// <summary>Returns the logical slots that this replica lacks and is able to copy from the leader.</summary>
+    public static ImmutableArray<PermanentSlot> GetCopyableSlots(NodeView view)
     {
         var slotsToCopy = view.State.Housekeeping.SlotsToCopy;
         if (slotsToCopy.IsEmpty || view.IsPaused() || view.State.Operation is not null)
@@ -93,12 +97,34 @@ internal static class WantedSlots
             return [];
         }
 
-        if (!view.IsLeaderRunningPrimary() || view.Sql() is not { IsStreaming: true } || !IsInRestartWindow(view))
+        if (!view.IsLeaderRunningPrimary() || view.Sql() is not { IsStreaming: true })
         {
             return [];
         }
 
         return [.. GetMissingLogical(view).Where(slot => slotsToCopy.Contains(slot.Name))];
+    }
+
+    /// <summary>
+    /// Returns until when this replica lets other replicas restart before it copies its slots, or null if it does not
+    /// wait.
+    /// </summary>
+    /// <remarks>
+    /// The replicas restart in the order of their names, so that one of them can serve reads and confirm commits. The
+    /// wait ends after one <c>loop_wait</c>, because the other replica may be unable to copy the slot or to start.
+    /// </remarks>
+    public static Instant? GetCopyDeadline(NodeView view)
+    {
+        if (view.State.SlotsCopyableSince + view.Settings.LoopWait is not { } deadline || view.At >= deadline)
+        {
+            return null;
+        }
+
+        var slots = GetCopyableSlots(view);
+        var replicas = (view.Cluster?.Members ?? []).Where(member =>
+            member.Name != view.Self && member.Name != view.LeaderName()
+        );
+        return replicas.Any(other => IsRestarting(other) || CopiesFirst(other, view.Self, slots)) ? deadline : null;
     }
 
     /// <summary>
@@ -165,32 +191,15 @@ internal static class WantedSlots
     private static IEnumerable<PermanentSlot> GetPermanent(NodeView view, SqlReading.Answered sql) =>
         sql.InRecovery && Disqualification.Find(view)?.Id == ReasonId.NoFailoverTag ? [] : view.Settings.PermanentSlots;
 
-    /// <summary>
-    /// Returns whether this replica is allowed to restart now to copy slots. To keep replicas from restarting at the
-    /// same time, each has its own recurring wall-clock window and waits while another replica is restarting.
-    /// </summary>
-    /// <remarks>
-    /// Before it restarts, a synchronous standby waits up to two <c>loop_wait</c> periods for its removal from
-    /// <c>/sync</c>. A window lasts three periods, so the restart can still begin within the window.
-    /// </remarks>
-    private static bool IsInRestartWindow(NodeView view)
-    {
-        // The caller has checked that there is a leader, so the DCS is available.
-        var replicas = view.Cluster!.Members.Where(member => member.Name != view.LeaderName()).ToList();
-        if (replicas.Count < 2)
-        {
-            return true;
-        }
+    private static bool IsRestarting(Member member) =>
+        member.State is PostgresState.Stopping or PostgresState.Starting or PostgresState.Restarting;
 
-        var isAnotherRestarting = replicas.Exists(other =>
-            other.Name != view.Self
-            && other.State is PostgresState.Stopping or PostgresState.Starting or PostgresState.Restarting
-        );
-        var window = 3 * view.Settings.LoopWait;
-        return !isAnotherRestarting
-            && view.Utc.Ticks / window.Ticks % replicas.Count
-                == replicas.FindIndex(replica => replica.Name == view.Self);
-    }
+    /// <summary>Returns whether the other replica precedes this one and is about to copy one of the slots.</summary>
+    /// <remarks>A Patroni member does not publish its copies, and does not wait for its turn.</remarks>
+    private static bool CopiesFirst(Member other, NodeName self, ImmutableArray<PermanentSlot> slots) =>
+        string.CompareOrdinal(other.Name.Value, self.Value) < 0
+        && other is { Tags: { NoFailover: false, NoStream: false }, UsableLogicalSlots: { } copies }
+        && slots.Any(slot => !copies.Contains(slot.Name));
 
     /// <summary>Returns whether this node keeps a slot for every member.</summary>
     /// <remarks>

@@ -110,6 +110,7 @@ internal static class ReplicaRules
         }
 
         var reasonId = view.IsPaused() || view.GetUpstream() is not null ? ReasonId.Following : ReasonId.NotStreaming;
-        return new Wait(new Reason(reasonId, new Facts { Node = view.LeaderName() }));
+        var reason = new Reason(reasonId, new Facts { Node = view.LeaderName() });
+        return new Wait(reason, WantedSlots.GetCopyDeadline(view));
     }
 }

@@ -138,6 +138,54 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         Assert.Equal("100", await second.QueryAsync(ConsumeInsertsSql));
     }
 
+    /// <summary>With this <c>loop_wait</c>, the test times out if a copy takes more than two cycles.</summary>
+    [Fact]
+    public async Task CopiesNewSlotPromptly_WhenAnEarlierReplicaIsTaggedNoFailover()
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 4,
+                UseWitness = false,
+                TtlSeconds = 90,
+                LoopWaitSeconds = 30,
+                DcsOverrides = new()
+                {
+                    ["postgresql"] = JsonNode.Parse("""{"parameters": {"wal_level": "logical"}}"""),
+                },
+            }
+        );
+        var (primary, excluded) = (Cluster["a"], Cluster["b"]);
+        excluded.WriteConfiguration(
+            excluded.Configuration with
+            {
+                LocalOverrides = new() { ["tags"] = new JsonObject { ["nofailover"] = true } },
+            }
+        );
+        primary.Start();
+        await Cluster.WaitForLeaderAsync(primary, LongTimeout);
+        foreach (var replica in Cluster.Nodes.Skip(1))
+        {
+            replica.Start();
+            await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+        }
+
+        var postmaster = excluded.FindPostmasterPid();
+        await AddSlotAsync(primary);
+
+        await WaitForUsableCopyAsync(Cluster["c"]);
+        await WaitForUsableCopyAsync(Cluster["d"]);
+        Assert.Equal(postmaster, excluded.FindPostmasterPid());
+    }
+
+    private static async Task AddSlotAsync(TestNode primary)
+    {
+        var slot = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" };
+        var patched = await primary.Rest.PatchConfigAsync(new() { ["slots"] = new JsonObject { [Slot] = slot } });
+        Assert.True(patched.StatusCode == 200, patched.Body);
+        await Eventually.HoldsAsync("the primary has the slot", LongTimeout, () => HasSlotAsync(primary));
+    }
+
     /// <summary>
     /// Deletes the oldest WAL segment that the slot needs, so that a replica that joins later cannot get a usable slot
     /// copy.
@@ -180,17 +228,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         first.Start();
         await Cluster.WaitForLeaderAsync(first, LongTimeout);
         await first.QueryAsync("CREATE TABLE t (i int); CREATE PUBLICATION p FOR TABLE t");
-        var patched = await first.Rest.PatchConfigAsync(
-            new()
-            {
-                ["slots"] = new JsonObject
-                {
-                    [Slot] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
-                },
-            }
-        );
-        Assert.True(patched.StatusCode == 200, patched.Body);
-        await Eventually.HoldsAsync("a has the slot", LongTimeout, () => HasSlotAsync(first));
+        await AddSlotAsync(first);
         await first.QueryAsync("INSERT INTO t SELECT generate_series(1, 100)");
         await first.QueryAsync("SELECT pg_switch_wal()");
         return (first, Cluster["b"]);

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
@@ -40,6 +41,18 @@ internal static class ReplicaExamples
                 }
             )
             .WithState(s => s.With(new() { SlotsToCopy = ["reports"] }));
+
+    /// <summary>Returns the replica <c>c</c>, which has been able to copy a slot for the given time.</summary>
+    private static Given SecondReplicaWithMissingSlot(Func<Member, Member> changeFirst, int seconds = 0) =>
+        ReplicaWithMissingSlot()
+            .With(view => view with { Self = new("c") })
+            .WithState(s => s.With(new() { SlotsCopyableSince = Given.Now - TimeSpan.FromSeconds(seconds) }))
+            .WithCluster(c =>
+                c with
+                {
+                    Members = c.Members.SetItem(1, changeFirst(c.Members[1] with { UsableLogicalSlots = [] })),
+                }
+            );
 
     private static Given WithProbeTime(Given given, Instant at) =>
         given.With(view => view with { Postgres = view.Postgres with { Sql = view.Sql()! with { QueriedAt = at } } });
@@ -151,6 +164,37 @@ internal static class ReplicaExamples
             ReasonId.LogicalSlotsMissing,
             "The replica lacks a permanent logical slot of the leader",
             ReplicaWithMissingSlot()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "A replica with an earlier name lacks the same logical slot",
+            SecondReplicaWithMissingSlot(first => first)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The replica lacks a logical slot while another replica is restarting",
+            SecondReplicaWithMissingSlot(first =>
+                first with
+                {
+                    State = PostgresState.Starting,
+                    UsableLogicalSlots = null,
+                }
+            )
+        ),
+        Expect<JobSpec.CopySlots>(
+            ReasonId.LogicalSlotsMissing,
+            "The replica with an earlier name has copied the logical slot",
+            SecondReplicaWithMissingSlot(first => first with { UsableLogicalSlots = ["reports"] })
+        ),
+        Expect<JobSpec.CopySlots>(
+            ReasonId.LogicalSlotsMissing,
+            "The replica with an earlier name is tagged nofailover and needs no logical slot",
+            SecondReplicaWithMissingSlot(first => first with { Tags = first.Tags.WithNoFailover() })
+        ),
+        Expect<JobSpec.CopySlots>(
+            ReasonId.LogicalSlotsMissing,
+            "The replica has waited one loop_wait for another replica to copy the logical slot and start",
+            SecondReplicaWithMissingSlot(first => first with { State = PostgresState.Starting }, seconds: 10)
         ),
         Expect<Decision.Wait>(
             ReasonId.WaitingForSyncRelease,
