@@ -11,13 +11,15 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public const string Footprint = "footprint";
 
     public const string Usage = """
-        Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR]
+        Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR]
           --ours       Measure only HaAgent, without Patroni.
           --rounds N   Measure each case N times (default 5).
           --only TEXT  Measure only the cases whose name contains TEXT: switchover, crash, hung, "lost host", ...
           --minutes N  Measure idle resource usage for N minutes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
+          --baseline DIR
+                       Also measure the build of HaAgent in DIR, which the user postgres must be able to read.
         """;
 
     /// <summary>Whether to measure only HaAgent.</summary>
@@ -33,6 +35,9 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     /// <summary>The directory with the executables to measure, or null for the most recently published ones.</summary>
     public string? BinDirectory { get; private init; }
+
+    /// <summary>The directory with another build of HaAgent to compare with, or null.</summary>
+    public string? BaselineDirectory { get; private init; }
 
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
@@ -65,6 +70,12 @@ internal sealed record BenchmarkOptions(string Benchmark)
                 this with
                 {
                     BinDirectory = Path.GetFullPath(directory),
+                }
+            ).With(rest),
+            ["--baseline", var directory, .. var rest] when Benchmark == Failover && HasExecutables(directory) => (
+                this with
+                {
+                    BaselineDirectory = Path.GetFullPath(directory),
                 }
             ).With(rest),
             _ => null,

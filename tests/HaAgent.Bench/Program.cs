@@ -25,7 +25,8 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
         ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
     var haAgent = await MeasuredAgent.FindHaAgentAsync();
     var patroni = options.SkipPatroni ? null : await MeasuredAgent.FindPatroniAsync().WaitAsync(cancellationToken);
-    MeasuredAgent[] agents = patroni is null ? [haAgent] : [haAgent, patroni];
+    var baseline = options.BaselineDirectory is { } other ? await MeasuredAgent.FindBaselineAsync(other) : null;
+    MeasuredAgent[] agents = [.. new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>()];
     var report =
         options.Benchmark == BenchmarkOptions.Footprint
             ? await FootprintBenchmark.RunAsync(haAgent, patroni, options.IdleTime, cancellationToken)

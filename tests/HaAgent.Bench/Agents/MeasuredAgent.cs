@@ -6,11 +6,23 @@ namespace HaAgent.Bench.Agents;
 
 /// <summary>One of the agents that a benchmark compares: HaAgent or Patroni.</summary>
 /// <param name="Name">The product name and version.</param>
-/// <param name="Program">The path of <c>patroni</c>, or null for HaAgent.</param>
+/// <param name="Program">The path of the agent, or null for the build of HaAgent under test.</param>
 /// <param name="Ctl">The path of the command-line tool.</param>
 internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
 {
-    public bool IsPatroni => Program is not null;
+    /// <summary>Whether this is another build of HaAgent, with which the build under test is compared.</summary>
+    public bool IsBaseline { get; private init; }
+
+    public bool IsPatroni => Program is not null && !IsBaseline;
+
+    /// <summary>The name for a column heading.</summary>
+    public string Label =>
+        this switch
+        {
+            { IsBaseline: true } => "Baseline",
+            { IsPatroni: true } => "Patroni",
+            _ => "HaAgent",
+        };
 
     /// <summary>The options of a three-node cluster of this agent, with Patroni's default timing settings.</summary>
     public ClusterOptions ClusterOptions =>
@@ -42,6 +54,15 @@ internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
             Console.WriteLine($"Skipping Patroni: {e.Message}");
             return null;
         }
+    }
+
+    public static async Task<MeasuredAgent> FindBaselineAsync(string directory)
+    {
+        var program = Path.Combine(directory, "haagent");
+        return new($"baseline {await ReadVersionAsync(program)}", program, Path.Combine(directory, "haagentctl"))
+        {
+            IsBaseline = true,
+        };
     }
 
     /// <summary>Returns what the program prints for <c>--version</c>.</summary>

@@ -34,9 +34,7 @@ internal sealed class FailoverBenchmark(
         string[] header =
         [
             "Write gap",
-            .. agents.SelectMany(agent =>
-                new[] { agent.IsPatroni ? "Patroni median" : "HaAgent median", "maximum", "rows lost" }
-            ),
+            .. agents.SelectMany(agent => new[] { $"{agent.Label} median", "maximum", "rows lost" }),
         ];
         return new BenchmarkReport([header, .. cases.Select(BuildRow)], await BuildNotesAsync());
     }
@@ -158,9 +156,12 @@ internal sealed class FailoverBenchmark(
             : results.Sum(result => result.LostRows ?? 0).ToString(CultureInfo.InvariantCulture);
 
     private static string FormatGap(double seconds) =>
-        double.IsFinite(seconds)
-            ? seconds.ToString("0.00 s", CultureInfo.InvariantCulture)
-            : string.Create(CultureInfo.InvariantCulture, $"over {FailoverCluster.OutageLimit.TotalSeconds} s");
+        seconds switch
+        {
+            < 1 => seconds.ToString("0.000 s", CultureInfo.InvariantCulture),
+            < double.PositiveInfinity => seconds.ToString("0.00 s", CultureInfo.InvariantCulture),
+            _ => string.Create(CultureInfo.InvariantCulture, $"over {FailoverCluster.OutageLimit.TotalSeconds} s"),
+        };
 
     /// <summary>A case and the agent with which it is measured.</summary>
     private sealed record Trial(MeasuredAgent Agent, FailoverCase Case);
