@@ -149,6 +149,11 @@ public sealed class LocalPostgresServer : IPostgresServer
             PgLog.OrphanedToolKilled(log, tool);
         }
 
+        foreach (var process in await server._context.PgCtl.KillMarkedProcessesAsync())
+        {
+            PgLog.OrphanedToolKilled(log, process);
+        }
+
         server._context.Postmaster.AdoptByScan();
         if (await server._context.Postmaster.KillOrphanedBackendsAsync() is > 0 and var orphanCount)
         {
@@ -204,6 +209,8 @@ public sealed class LocalPostgresServer : IPostgresServer
             return _starter.RunAsync(plan, deadline, timeout, cancellationToken);
         });
 
+    public void RequestFastShutdown(Instant deadline) => _context.PgCtl.RequestFastShutdown(deadline);
+
     public bool Signal(StopMode mode) =>
         _context.Postmaster.RequestStop(
             mode switch
@@ -254,17 +261,11 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) =>
         Task.Run(() => _context.ControlData.ReadFactsAsync(cancellationToken), CancellationToken.None);
 
-    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        RunJobAsync(async () =>
-        {
-            var result = await _commands.PromoteAsync(next, deadline, cancellationToken);
-            if (result.Succeeded)
-            {
-                await _waiter.WakeUntilPromotedAsync();
-            }
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) =>
+        RunJobAndPollAsync(() => _archive.ArchiveShutdownCheckpointAsync(cancellationToken));
 
-            return result;
-        });
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        RunJobAsync(() => new ServerPromoter(_context, _waiter).PromoteAsync(next, deadline, cancellationToken));
 
     public Task<long> SampleRecoveryActivityAsync() =>
         Task.Run(() => ServerActivity.SampleRecovery(_context.Postmaster, _context.Options.Scope));
@@ -374,7 +375,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         RunJobAsync(() => _commands.ResumeReplayAsync(cancellationToken));
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) =>
-        Task.Run(() => _waiter.SignalStartupProcess(PidFd.SigHup), cancellationToken);
+        Task.Run(_waiter.WakeStartupProcess, cancellationToken);
 
     public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
         Task.Run(() => _walChunks.ReadAsync(start, finalLsn), cancellationToken);

@@ -39,7 +39,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How long a shutdown may make no progress if <c>primary_stop_timeout</c> is not set. This is longer than the
+    /// How long a shutdown may make no progress without <c>primary_stop_timeout</c>. This is longer than the
     /// default <c>wal_sender_timeout</c>, after which PostgreSQL itself stops waiting for a replica.
     /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(70);
@@ -160,7 +160,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         var issued = await postgres.PromoteAsync(promote.NextTimeline, promote.Deadline, cancellationToken);
         if (!issued.Succeeded)
         {
-            return new JobResult.Failed(issued.Detail);
+            return issued.IsOutcomeUnknown ? await AbortPromotionAsync(issued.Detail) : ToJobResult(issued);
         }
 
         // A promotion cannot be undone. From here on, the job ends only when recovery ends or the server exits.
@@ -205,6 +205,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         return new JobResult.Done();
     }
 
+    /// <summary>Stops a server that may have received a request to promote, which PostgreSQL cannot cancel.</summary>
+    /// <remarks>
+    /// After a failed promotion the lease guard is disarmed and the lock is released, so the promotion must not
+    /// complete later.
+    /// </remarks>
+    private async Task<JobResult> AbortPromotionAsync(string problem) =>
+        await StopImmediatelyAsync(CancellationToken.None) as JobResult.Failed
+        ?? new JobResult.Failed($"{problem}. PostgreSQL was stopped, because it may have received the request");
+
     /// <summary>Stops the primary before the leader lock is handed over, and returns the final LSN.</summary>
     /// <param name="reportSlowStop">
     /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
@@ -236,7 +245,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             stop.Timeout,
             stop.IsManualFailover ? FailoverStallTimeout : StallTimeout
         );
-        postgres.Signal(StopMode.Fast);
+        postgres.RequestFastShutdown(deadline.At);
         while (Now < deadline.At)
         {
             if (
@@ -307,7 +316,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         setPhase("stopping");
         var startedAt = Now;
         var deadline = new ShutdownDeadline(startedAt, stop.Timeout, StallTimeout);
-        postgres.Signal(StopMode.Fast);
+        postgres.RequestFastShutdown(deadline.At);
         while (
             !await postgres.WaitForControlStateAsync(
                 [ControlState.ShutDown, ControlState.ShutDownInRecovery],
@@ -346,10 +355,19 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         await beforeStop.RunAsync(setPhase, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
         setPhase("stopping");
-        postgres.Signal(StopMode.Fast);
-        return await WaitWhileProgressingAsync(CancellationToken.None)
-            ? new JobResult.Done()
-            : await StopImmediatelyAsync(CancellationToken.None);
+        postgres.RequestFastShutdown(Now + FastShutdownTimeout);
+        if (
+            !await WaitWhileProgressingAsync(CancellationToken.None)
+            && await StopImmediatelyAsync(CancellationToken.None) is JobResult.Failed failed
+        )
+        {
+            return failed;
+        }
+
+        // PostgreSQL does not archive the segment with the shutdown checkpoint. A cluster that follows only the archive
+        // would be promoted before that record, and this cluster could then not follow the new timeline.
+        setPhase("archiving the shutdown checkpoint");
+        return ToJobResult(await postgres.ArchiveShutdownCheckpointAsync(cancellationToken));
     }
 
     /// <summary>
@@ -388,8 +406,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         if (!stop.Immediate)
         {
             await beforeStop.RunAsync(setPhase, cancellationToken);
-            postgres.Signal(StopMode.Fast);
-            if (await postgres.WaitForExitAsync(Now + FastShutdownTimeout, cancellationToken))
+            var deadline = Now + FastShutdownTimeout;
+            postgres.RequestFastShutdown(deadline);
+            if (await postgres.WaitForExitAsync(deadline, cancellationToken))
             {
                 return new JobResult.Done();
             }

@@ -78,7 +78,17 @@ public interface IPostgresServer : IAsyncDisposable
         CancellationToken cancellationToken
     );
 
-    /// <summary>Sends a shutdown signal to the postmaster. A single-user backend is never signaled.</summary>
+    /// <summary>
+    /// Requests a fast shutdown through <c>pg_ctl</c> and returns at once. The postmaster is signaled directly if
+    /// <c>pg_ctl</c> fails, or has not finished after 5 s or half of the time until the deadline.
+    /// </summary>
+    /// <param name="deadline">When the caller will escalate the shutdown.</param>
+    void RequestFastShutdown(Instant deadline);
+
+    /// <summary>
+    /// Sends a shutdown signal directly to the postmaster, for fencing and for the escalation of a shutdown. A
+    /// single-user backend is never signaled.
+    /// </summary>
     /// <returns>False if there is no postmaster.</returns>
     bool Signal(StopMode mode);
 
@@ -128,8 +138,16 @@ public interface IPostgresServer : IAsyncDisposable
     Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Requests a promotion and returns when the promotion has begun, or after 2 s. Use
-    /// <see cref="WaitForControlStateAsync"/> to wait for the end of recovery.
+    /// Archives the last WAL segment of a primary that has shut down, which contains the shutdown checkpoint. The data
+    /// directory becomes that of a standby, because no more WAL may be written to an archived segment. Does nothing if
+    /// archiving is off.
+    /// </summary>
+    Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Requests a promotion through <c>pg_ctl</c>, which is killed at the deadline. Returns when the promotion has
+    /// finished, or 2 s after <c>pg_ctl</c> has ended. Use <see cref="WaitForControlStateAsync"/> to wait for the end
+    /// of recovery.
     /// </summary>
     /// <param name="next">
     /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
@@ -286,6 +304,9 @@ public interface IPostgresServer : IAsyncDisposable
 /// <param name="Detail">What failed, including the tool's output, for the operator; empty on success.</param>
 public sealed record StepResult(bool Succeeded, string Detail, TimeSpan Duration)
 {
+    /// <summary>Whether the step may still take effect although it has failed.</summary>
+    public bool IsOutcomeUnknown { get; init; }
+
     /// <summary>The result of a step that threw an exception. The exception has been logged.</summary>
     internal static StepResult InternalError { get; } = Failed("internal error");
 

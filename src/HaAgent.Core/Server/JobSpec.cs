@@ -203,7 +203,7 @@ public abstract record JobSpec
 
     /// <summary>
     /// Runs a checkpoint and a fast shutdown of a primary whose cluster becomes a standby cluster. The job waits for as
-    /// long as the final WAL is still being streamed or archived.
+    /// long as the final WAL is still being streamed or archived, and then archives the shutdown checkpoint.
     /// </summary>
     public sealed record StopForDemotion : JobSpec
     {

@@ -14,7 +14,6 @@ public sealed class PidFd : SafeHandleMinusOneIsInvalid
     public const int SigQuit = Libc.SIGQUIT;
     public const int SigKill = Libc.SIGKILL;
     public const int SigUsr1 = Libc.SIGUSR1;
-    public const int SigUsr2 = Libc.SIGUSR2;
     public const int SigTerm = Libc.SIGTERM;
     public const int SigCont = Libc.SIGCONT;
     public const int SigStop = Libc.SIGSTOP;

@@ -153,6 +153,13 @@ internal sealed class Postmaster : IDisposable
         return Signal(signal);
     }
 
+    /// <summary>Signals the postmaster only if it is still the given one. Returns whether it was signaled.</summary>
+    public bool Signal(ServerProcess.Running expected, int signal) =>
+        _state is { Tracked: { } tracked } state && state.Process == expected && tracked.Signal(signal);
+
+    /// <summary>Records that the exit of the current postmaster is expected.</summary>
+    public void RecordStopRequest() => _stopRequestedPid = _state.Tracked?.Pid ?? _stopRequestedPid;
+
     /// <summary>Whether this agent has tried to stop or kill the postmaster with this PID.</summary>
     public bool WasStopRequested(int pid) => pid == _stopRequestedPid;
 
@@ -218,8 +225,6 @@ internal sealed class Postmaster : IDisposable
             _state.Tracked?.Dispose();
         }
     }
-
-    private void RecordStopRequest() => _stopRequestedPid = _state.Tracked?.Pid ?? _stopRequestedPid;
 
     private List<ProcEntry> FindServerProcesses() =>
         ProcScan.FindServerProcesses(_directories, _state.DirectoryIdentity);

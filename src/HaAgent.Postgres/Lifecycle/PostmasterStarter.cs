@@ -55,6 +55,7 @@ internal sealed class PostmasterStarter(
                 return await WaitUntilReadyAsync(readyDeadline, () => "", cancellationToken);
             }
 
+            await context.PgCtl.EndLastRequestAsync();
             return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
         catch (IOException e)
@@ -239,7 +240,7 @@ internal sealed class PostmasterStarter(
             plan.Configuration.GetToolPath("postgres"),
             .. context.Files.BuildCommandLine(plan),
         ];
-        var setsid = Setsid.Find()
+        var setsid = SystemPrograms.Find("setsid")
             ?? throw new IOException("setsid (package util-linux) was not found in $PATH, /usr/bin or /bin");
         cancellationToken.ThrowIfCancellationRequested();
         if (WriteDeadline.HasPassed(context.Clock, spawnDeadline))

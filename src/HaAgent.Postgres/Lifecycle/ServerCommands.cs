@@ -1,22 +1,16 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Guard.Linux;
-using HaAgent.Postgres.Control;
-using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Slots;
 using HaAgent.Postgres.Sql;
-using HaAgent.Postgres.Wal;
 using Npgsql;
 
 namespace HaAgent.Postgres.Lifecycle;
 
 /// <summary>
-/// Sends individual commands to the running server: checkpoint, promotion, resuming replay, and slot changes.
+/// Sends individual commands to the running server: checkpoint, resuming replay, and slot changes.
 /// </summary>
 internal sealed class ServerCommands(ServerContext context)
 {
@@ -93,35 +87,6 @@ internal sealed class ServerCommands(ServerContext context)
             return null;
         });
 
-    /// <summary>Requests a promotion, unless the deadline has passed.</summary>
-    /// <remarks>
-    /// Like <c>pg_ctl promote</c>, this method creates a file and sends a signal. The file alone can trigger the
-    /// promotion, because the postmaster checks for the file whenever one of its children sends it SIGUSR1. The
-    /// deadline is therefore checked immediately before the file is created. If the file was created too late, it is
-    /// removed and no signal is sent.
-    /// </remarks>
-    public Task<StepResult> PromoteAsync(
-        Timeline nextTimeline,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => StepRunner.RunAsync(context, "promotion", logOnlyFailure: true, () =>
-        {
-            var isRequested = false;
-            try
-            {
-                var problem = RequestPromotion(nextTimeline, deadline, cancellationToken);
-                isRequested = problem is null;
-                return Task.FromResult(problem);
-            }
-            finally
-            {
-                if (!isRequested)
-                {
-                    TimelinePlaceholders.RemoveUnused(context.DataDirectory);
-                }
-            }
-        });
-
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
         changes.Any(change => change is SlotChange.CreateLogical or SlotChange.AdvanceLogical)
             ? ChangeLogicalSlotsAsync(changes, cancellationToken)
@@ -177,61 +142,6 @@ internal sealed class ServerCommands(ServerContext context)
         return problems.Count == 0
             ? StepResult.Ok(context.Now - startedAt)
             : StepResult.Failed(string.Join("; ", problems), context.Now - startedAt);
-    }
-
-    /// <returns>An error message, or null if PostgreSQL was signaled.</returns>
-    private string? RequestPromotion(Timeline nextTimeline, Instant deadline, CancellationToken cancellationToken)
-    {
-        const string TooLate = "the deadline for the promotion had passed";
-        var path = Path.Combine(context.DataDirectory, "promote");
-        var mode = AtomicFile.GetDefaultMode(path, context.DataDirectory);
-        if (context.Postmaster.Process is not ServerProcess.Running)
-        {
-            return "PostgreSQL is not running";
-        }
-
-        var control = PgControlFile.Read(context.DataDirectory);
-        if (control.State != ControlState.InArchiveRecovery)
-        {
-            return $"the server is not a standby: its cluster state is \"{control.State.Describe()}\"";
-        }
-
-        SkipUsedTimelines(control.Checkpoint.Timeline, nextTimeline);
-        cancellationToken.ThrowIfCancellationRequested();
-        var killCount = context.Postmaster.KillCount;
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            UnixCreateMode = mode,
-        };
-        if (WriteDeadline.HasPassed(context.Clock, deadline))
-        {
-            return TooLate;
-        }
-
-        new FileStream(path, options).Dispose();
-        if (WriteDeadline.HasPassed(context.Clock, deadline) || context.Postmaster.KillCount != killCount)
-        {
-            File.Delete(path);
-            return TooLate;
-        }
-
-        return context.Postmaster.Signal(PidFd.SigUsr1) ? null : "the server has exited";
-    }
-
-    private void SkipUsedTimelines(Timeline currentTimeline, Timeline nextTimeline)
-    {
-        if (nextTimeline.Value > currentTimeline.Value + TimelinePlaceholders.MaxSkipped)
-        {
-            PgLog.TimelineImplausible(context.Log, nextTimeline, currentTimeline);
-        }
-        else if (
-            TimelinePlaceholders.SkipTo(context.DataDirectory, currentTimeline, nextTimeline) is > 0 and var skipped
-        )
-        {
-            PgLog.TimelinesSkipped(context.Log, nextTimeline, skipped);
-        }
     }
 
     private static string DescribeChanges(ImmutableArray<SlotChange> changes) =>

@@ -188,7 +188,6 @@ internal sealed class ServerWaiter(ServerContext context)
     /// <remarks>
     /// In a fast switchover, the promotion request may arrive just as PostgreSQL tries to reconnect to the old primary.
     /// The startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts.
-    /// Repeating the promotion signal wakes the process and has no other effect.
     /// </remarks>
     public async Task WakeUntilPromotedAsync()
     {
@@ -203,13 +202,28 @@ internal sealed class ServerWaiter(ServerContext context)
             && !context.Postmaster.Exited.IsCompleted
         )
         {
-            SignalStartupProcess(PidFd.SigUsr2);
+            WakeStartupProcess();
         }
     }
 
-    /// <summary>Sends a signal to the startup process, if there is one.</summary>
-    /// <param name="signal">SIGUSR2 repeats a promotion request. SIGHUP ends a wait for WAL.</param>
-    public void SignalStartupProcess(int signal)
+    /// <summary>Returns whether the control file shows that recovery has ended. False if the disk hangs.</summary>
+    public async Task<bool> IsPromotedAsync()
+    {
+        try
+        {
+            return await ReadControlStateAsync(context.Now + WakeUpTimeout) == ControlState.InProduction;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Makes the startup process, if there is one, stop waiting for WAL.</summary>
+    /// <remarks>
+    /// SIGHUP has no other effect. SIGUSR2 would promote PostgreSQL 13 even if no promotion has been requested.
+    /// </remarks>
+    public void WakeStartupProcess()
     {
         var children = context.Postmaster.GetChildren();
         foreach (var startup in children.Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope)))
@@ -217,7 +231,7 @@ internal sealed class ServerWaiter(ServerContext context)
             using var process = PidFd.TryOpen(startup.Pid);
             if (process is not null && BackendTitle.IsStartup(ProcScan.GetTitle(startup.Pid), context.Options.Scope))
             {
-                process.Send(signal);
+                process.Send(PidFd.SigHup);
             }
         }
     }

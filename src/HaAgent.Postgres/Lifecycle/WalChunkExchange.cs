@@ -1,6 +1,5 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Guard.Linux;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Wal;
 
@@ -74,7 +73,7 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
         var deadline = context.Now + ReplayTimeout;
         do
         {
-            waiter.SignalStartupProcess(PidFd.SigHup);
+            waiter.WakeStartupProcess();
             await Task.Delay(ReplayPollInterval, context.Clock, cancellationToken);
         } while (
             context.Now < deadline

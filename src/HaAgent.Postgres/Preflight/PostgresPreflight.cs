@@ -201,7 +201,7 @@ public static class PostgresPreflight
             }
         }
 
-        if (Setsid.Find() is null)
+        if (SystemPrograms.Find("setsid") is null)
         {
             problems.Add(
                 new ConfigurationException(

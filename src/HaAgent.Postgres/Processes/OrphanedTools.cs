@@ -48,9 +48,35 @@ internal static class OrphanedTools
     /// </exception>
     public static async Task<IReadOnlyList<string>> KillAllAsync(PostgresOptions options, TimeProvider clock)
     {
+        var killed = await KillAsync(() => Find(options), options.DataDirectory, clock);
+        Unmark(options);
+        return killed;
+    }
+
+    /// <summary>Like <see cref="KillAllAsync"/>, for the processes in which a variable holds the path.</summary>
+    public static Task<IReadOnlyList<string>> KillMarkedAsync(
+        string variable,
+        string dataDirectory,
+        TimeProvider clock
+    ) => KillAsync(() => FindMarked(variable, dataDirectory), dataDirectory, clock);
+
+    private static List<(int Pid, string Name)> FindMarked(string variable, string dataDirectory) =>
+        [
+            .. from pid in ProcScan.EnumeratePids()
+            where ReadNullSeparated($"/proc/{pid}", "environ").Contains($"{variable}={dataDirectory}")
+            where DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+            select (pid, Path.GetFileName(ReadNullSeparated($"/proc/{pid}", "cmdline").FirstOrDefault("?"))),
+        ];
+
+    private static async Task<IReadOnlyList<string>> KillAsync(
+        Func<List<(int Pid, string Name)>> find,
+        string dataDirectory,
+        TimeProvider clock
+    )
+    {
         var killed = new List<string>();
         var deadline = Instant.Now(clock) + KillTimeout;
-        while (Find(options) is { Count: > 0 } tools)
+        while (find() is { Count: > 0 } tools)
         {
             foreach (var (pid, name) in tools)
             {
@@ -64,14 +90,13 @@ internal static class OrphanedTools
             if (Instant.Now(clock) >= deadline)
             {
                 throw new IOException(
-                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {options.DataDirectory} and cannot be killed"
+                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {dataDirectory} and cannot be killed"
                 );
             }
 
             await Task.Delay(PollInterval, clock);
         }
 
-        Unmark(options);
         return killed;
     }
 

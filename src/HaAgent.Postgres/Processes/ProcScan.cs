@@ -272,7 +272,7 @@ internal static class ProcScan
             : text[(closingParenthesis + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    private static IEnumerable<int> EnumeratePids()
+    public static IEnumerable<int> EnumeratePids()
     {
         foreach (var path in Directory.EnumerateDirectories("/proc"))
         {

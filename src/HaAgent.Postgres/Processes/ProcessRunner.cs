@@ -115,7 +115,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
         return new ProcessResult(process.ExitCode, await WaitForOutputAsync(output), await WaitForOutputAsync(error));
     }
 
-    private static ProcessStartInfo CreateStartInfo(Command command)
+    internal static ProcessStartInfo CreateStartInfo(Command command)
     {
         var startInfo = new ProcessStartInfo(command.Program, command.Arguments)
         {
@@ -157,7 +157,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
         }
     }
 
-    private static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
+    internal static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
     {
         var tail = new StringBuilder();
         var buffer = new char[4096];

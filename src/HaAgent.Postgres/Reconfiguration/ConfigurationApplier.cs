@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Server;
-using HaAgent.Guard.Linux;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
@@ -69,7 +68,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             LogIfNothingToReload(isReloadPending);
             if (session is null || reporter is null)
             {
-                reloaded = isReloadPending && Reload();
+                reloaded = isReloadPending && await RequestReloadAsync();
                 isReloadPending = false;
                 return connectionError.Length == 0
                     ? Succeeded(reloaded, pendingRestart: [])
@@ -97,7 +96,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             {
                 // A step failed after the files were written. The next call will find the files unchanged and will not
                 // reload, so reload the server now.
-                Reload();
+                await RequestReloadAsync();
             }
 
             if (session is not null)
@@ -188,14 +187,14 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     }
 
     /// <summary>
-    /// Sends SIGHUP and waits until the session's backend has reread the files, so that <c>pg_settings</c> is up to
-    /// date. The wait ends after <see cref="ReloadTimeout"/>.
+    /// Requests a reload and waits until the session's backend has reread the files, so that <c>pg_settings</c> is up
+    /// to date. The wait ends after <see cref="ReloadTimeout"/>.
     /// </summary>
     /// <returns>False if there was no postmaster to signal.</returns>
     private async Task<bool> ReloadAsync(SqlSession session, CancellationToken cancellationToken)
     {
         var previousLoadTime = await GetConfigLoadTimeAsync(session);
-        if (!Reload())
+        if (!await RequestReloadAsync())
         {
             return false;
         }
@@ -209,10 +208,10 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         return true;
     }
 
-    private bool Reload()
+    private Task<bool> RequestReloadAsync()
     {
         PgLog.Reloading(context.Log);
-        return context.Postmaster.Signal(PidFd.SigHup);
+        return context.PgCtl.ReloadAsync();
     }
 
     private static async Task<double> GetConfigLoadTimeAsync(SqlSession session) =>

@@ -1,6 +1,5 @@
 using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
-using HaAgent.Guard.Linux;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Runtime;
@@ -71,7 +70,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     private async Task<string?> ReloadAsync(string names, CancellationToken cancellationToken)
     {
         var previousNames = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
-        if (!context.Postmaster.Signal(PidFd.SigHup))
+        if (!await context.PgCtl.ReloadAsync())
         {
             return "PostgreSQL is not running";
         }

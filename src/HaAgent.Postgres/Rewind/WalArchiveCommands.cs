@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Rewind;
 
@@ -14,7 +16,14 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private const string OldestSegmentName = "000000010000000000000001";
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>Like PostgreSQL's archiver, the agent tries three times, one second apart.</summary>
+    private const int MaxAttempts = 3;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReadParameterTimeout = TimeSpan.FromSeconds(30);
+
     private volatile Task _backgroundArchiving = Task.CompletedTask;
+
+    private string StatusDirectory => Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
 
     /// <summary>
     /// Archives the segments that are marked as ready, if archiving is configured. The rewind will remove WAL of the
@@ -52,6 +61,32 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
             );
         }
     }
+
+    /// <inheritdoc cref="IPostgresServer.ArchiveShutdownCheckpointAsync"/>
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, "archiving the shutdown checkpoint", logOnlyFailure: true, async () =>
+        {
+            if (await ReadParameterAsync("archive_mode", cancellationToken) == "off")
+            {
+                return null;
+            }
+
+            var control = PgControlFile.Read(context.DataDirectory);
+            var (timeline, lsn) = (control.Checkpoint.Timeline, control.Checkpoint.Lsn);
+            var segment = WalSegment
+                .List(Path.Combine(context.DataDirectory, "pg_wal"))
+                .Find(segment => segment.Timeline == timeline && segment.Start <= lsn && lsn < segment.End);
+            if (control.State != ControlState.ShutDown || segment is null)
+            {
+                return "PostgreSQL did not write a shutdown checkpoint, so the archive may lack the last commits";
+            }
+
+            // A standby can become a primary only on a new timeline, so it never appends to the archived segment.
+            context.Files.WriteSignalFiles(asPrimary: false);
+            return await ArchiveThroughAsync(segment.Name, cancellationToken) is { } problem
+                ? $"{problem}. Archive pg_wal/{segment.Name} by hand before you promote a cluster that follows the archive"
+                : null;
+        });
 
     /// <summary>
     /// Restores a file into <c>pg_wal</c>. Returns false if that fails or no <c>restore_command</c> is configured.
@@ -98,32 +133,86 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         return text.ToString();
     }
 
+    /// <summary>Archives the segments that the archiver has left, and then the given one.</summary>
+    /// <returns>An error message, or null on success.</returns>
+    private async Task<string?> ArchiveThroughAsync(string lastSegment, CancellationToken cancellationToken)
+    {
+        var template = await ReadParameterAsync("archive_command", cancellationToken);
+        if (template.Length == 0)
+        {
+            return "archive_command is empty, and the agent cannot use an archive_library";
+        }
+
+        await File.WriteAllTextAsync(Path.Combine(StatusDirectory, lastSegment + ".ready"), "", cancellationToken);
+        for (var attempt = 1; await TryArchiveReadySegmentsAsync(template, cancellationToken) is { } failure; attempt++)
+        {
+            if (attempt == MaxAttempts || failure.Result.ExitCode is null)
+            {
+                return $"archive_command failed for {failure.Name} ({failure.Result.ErrorSummary})";
+            }
+
+            await Task.Delay(RetryDelay, context.Clock, cancellationToken);
+        }
+
+        PgLog.ShutdownCheckpointArchived(context.Log, lastSegment);
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the value that the stopped server would use, which may come from an included file or from ALTER SYSTEM.
+    /// </summary>
+    /// <exception cref="IOException">The configuration files are invalid.</exception>
+    private async Task<string> ReadParameterAsync(string name, CancellationToken cancellationToken)
+    {
+        var configuration = context.Configuration;
+        var command = new Command(
+            configuration.GetToolPath("postgres"),
+            ["-C", name, "-D", context.DataDirectory, "--config-file=" + context.Files.GetConfPath(configuration)]
+        );
+        var result = await context.Runner.RunAsync(command, ReadParameterTimeout, cancellationToken);
+        return result.Succeeded
+            ? result.Output.TrimEnd('\n')
+            : throw new IOException($"{name} could not be read ({result.ErrorSummary})");
+    }
+
     private async Task ArchiveReadySegmentsAsync(string occasion, CancellationToken cancellationToken)
     {
-        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
         var template = context.Configuration.GetParameters(isPrimary: true).GetValueOrDefault("archive_command", "");
-        if (template.Length == 0 || !Directory.Exists(archiveStatus))
+        if (template.Length == 0 || !Directory.Exists(StatusDirectory))
         {
             return;
         }
 
-        foreach (var ready in Directory.EnumerateFiles(archiveStatus, "*.ready").Order(StringComparer.Ordinal))
+        if (await TryArchiveReadySegmentsAsync(template, cancellationToken) is var (name, result))
+        {
+            PgLog.StepFailed(context.Log, $"archiving {name} {occasion}", result.ErrorSummary);
+        }
+    }
+
+    /// <returns>The first file that could not be archived, or null if there was no failure.</returns>
+    private async Task<(string Name, ProcessResult Result)?> TryArchiveReadySegmentsAsync(
+        string template,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var ready in Directory.EnumerateFiles(StatusDirectory, "*.ready").Order(StringComparer.Ordinal))
         {
             if (context.Readings.Latest.InRecovery == false)
             {
-                return; // The server has been promoted, so its own archiver continues.
+                return null; // The server has been promoted, so its own archiver continues.
             }
 
             var name = Path.GetFileNameWithoutExtension(ready);
             var result = await RunShellAsync(ExpandPlaceholders(template, name, "pg_wal/" + name), cancellationToken);
             if (!result.Succeeded)
             {
-                PgLog.StepFailed(context.Log, $"archiving {name} {occasion}", result.ErrorSummary);
-                return;
+                return (name, result);
             }
 
-            File.Move(ready, Path.Combine(archiveStatus, name + ".done"), overwrite: true);
+            File.Move(ready, Path.Combine(StatusDirectory, name + ".done"), overwrite: true);
         }
+
+        return null;
     }
 
     /// <summary>Runs a command in the data directory, to which <c>%p</c> is relative.</summary>

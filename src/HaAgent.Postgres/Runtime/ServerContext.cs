@@ -39,6 +39,7 @@ internal sealed class ServerContext : IDisposable
         Binary = new ServerBinary(Runner, () => Configuration);
         Connections = new PostgresConnections(() => Configuration, () => Binary.LastVersion);
         ControlData = new PgControlData(Runner, () => Configuration, options.DataDirectory);
+        PgCtl = new PgCtl(Postmaster, () => Configuration, clock, postmasterLog);
         Backups = new ConfigFileBackups(options);
         SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration.IsSynchronous);
         Files = new ServerFiles(options, Backups, SyncStandbyNames);
@@ -83,6 +84,8 @@ internal sealed class ServerContext : IDisposable
     public ServerBinary Binary { get; }
 
     public PgControlData ControlData { get; }
+
+    public PgCtl PgCtl { get; }
 
     public SyncStandbyNamesSetting SyncStandbyNames { get; }
 

@@ -17,6 +17,10 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public event Action? Changed;
 
+    public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
+
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public bool Signal(StopMode mode)
     {
         StoppedAt ??= Instant.Now(clock);

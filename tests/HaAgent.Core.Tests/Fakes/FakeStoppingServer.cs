@@ -36,6 +36,10 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     private Instant Now => Instant.Now(Clock);
 
+    public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
+
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public bool Signal(StopMode mode)
     {
         Signals.Add(mode);

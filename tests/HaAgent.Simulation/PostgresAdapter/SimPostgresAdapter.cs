@@ -112,6 +112,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         CancellationToken cancellationToken
     ) => AwaitThenPollAsync(_starter.StartAsync(plan, deadline, timeout, cancellationToken));
 
+    public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
+
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) =>
+        throw new NotSupportedException("Standby clusters are not simulated.");
+
     public bool Signal(StopMode mode) =>
         _context.Process is ServerProcess.Running && _context.Server.Signal(mode, "agent");
 

@@ -75,6 +75,10 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
         CancellationToken cancellationToken
     ) => throw Unexpected();
 
+    public void RequestFastShutdown(Instant deadline) => throw Unexpected();
+
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public bool Signal(StopMode mode) => throw Unexpected();
 
     public void Kill() => throw Unexpected();

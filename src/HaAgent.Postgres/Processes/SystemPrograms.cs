@@ -2,13 +2,13 @@ using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Processes;
 
-/// <summary>Locates util-linux's <c>setsid</c>, which starts the postmaster in a new session.</summary>
-internal static class Setsid
+/// <summary>Locates the programs of the operating system that the agent runs, such as <c>setsid</c>.</summary>
+internal static class SystemPrograms
 {
-    public static string? Find() =>
+    public static string? Find(string name) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(':', StringSplitOptions.RemoveEmptyEntries)
             .Concat(["/usr/bin", "/bin"])
-            .Select(directory => Path.Combine(directory, "setsid"))
+            .Select(directory => Path.Combine(directory, name))
             .FirstOrDefault(UnixFileSystem.IsExecutable);
 }
