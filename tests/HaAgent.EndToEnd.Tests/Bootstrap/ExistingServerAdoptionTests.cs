@@ -51,7 +51,18 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         text = Regex.Replace(text, "listen: .*:8008", $"listen: 127.0.0.1:{node.Configuration.RestPort}");
         await File.WriteAllTextAsync(node.ConfigurationFile, text, TestContext.Current.CancellationToken);
         var validated = await RunAgentAsync("", "--validate-config", "-i", node.ConfigurationFile);
-        Assert.Equal((0, ""), (validated.ExitCode, validated.Err));
+        Assert.Equal(0, validated.ExitCode);
+
+        // The rules of initdb accept only local connections.
+        Assert.Matches(@"\Awarning: \S+: no rule accepts replication connections .*\n\z", validated.Err);
+        await File.WriteAllTextAsync(
+            file,
+            text.Replace("  hosts: ", "  protocol: https\n  hosts: ", StringComparison.Ordinal),
+            TestContext.Current.CancellationToken
+        );
+        var withTls = await RunAgentAsync("", "--validate-config", "-i", file);
+        Assert.Equal(1, withTls.ExitCode);
+        Assert.StartsWith("etcd3: the handshake with https://", withTls.Err, StringComparison.Ordinal);
 
         node.Start();
 
