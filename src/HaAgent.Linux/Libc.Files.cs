@@ -12,9 +12,13 @@ public static unsafe partial class Libc
     public const int O_EXCL = 0x80;
     public const int O_APPEND = 0x400;
     public const int O_NONBLOCK = 0x800;
-    public const int O_DIRECTORY = 0x10000;
     public const int O_CLOEXEC = 0x80000;
-    public const int O_TMPFILE = 0x400000 | O_DIRECTORY;
+
+    public static int O_DIRECTORY => IsArm64 ? 0x4000 : 0x10000;
+
+    public static int O_TMPFILE => 0x400000 | O_DIRECTORY;
+
+    private static long SYS_getdents64 => IsArm64 ? 61 : 217;
 
     // The origin for lseek(2).
     public const int SEEK_SET = 0;
@@ -93,10 +97,6 @@ public static unsafe partial class Libc
     /// <remarks>
     /// The system call is made through <c>syscall</c>, because glibc before 2.30 has no wrapper for it.
     /// </remarks>
-    public static long getdents64(int descriptor, byte* buffer, long size)
-    {
-        // The system call number is 217 on x86-64 and 61 on ARM64.
-        var number = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
-        return syscall(number, descriptor, (long)buffer, size, 0);
-    }
+    public static long getdents64(int descriptor, byte* buffer, long size) =>
+        syscall(SYS_getdents64, descriptor, (long)buffer, size, 0);
 }

@@ -4,8 +4,13 @@ namespace HaAgent.Linux;
 
 /// <summary>The functions and constants of the C library, with the names that they have in the manual pages.</summary>
 /// <remarks>
-/// The constants have their x86-64 values. Only a function that is declared with <c>SetLastError</c> saves <c>errno</c>
-/// for <see cref="Marshal.GetLastPInvokeError"/>, and the next such call overwrites the saved value.
+/// A constant has the same value on x86-64 and ARM64, and a value that differs is a property. <c>LibcAbiTests</c>
+/// compares both kinds with the C headers. On Linux, both architectures pass integers and pointers to a variadic
+/// function, such as <c>open</c>, in the same registers as to any other function.
+/// <para>
+/// Only a function that is declared with <c>SetLastError</c> saves <c>errno</c> for
+/// <see cref="Marshal.GetLastPInvokeError"/>, and the next such call overwrites the saved value.
+/// </para>
 /// <para>
 /// The lease guard, a process that terminates PostgreSQL when the leader lease is about to expire, must not allocate or
 /// load code during that termination. This class therefore has no static state, and the functions that the guard calls
@@ -29,6 +34,8 @@ public static partial class Libc
     public const int ESTALE = 116;
     public const int EUCLEAN = 117;
     public const int EDQUOT = 122;
+
+    private static bool IsArm64 => RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
 
     /// <summary>Makes a system call for which older versions of glibc have no wrapper. See syscall(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
