@@ -22,6 +22,9 @@ public sealed class CtlConfiguration
     /// </summary>
     private static readonly string[] UsedSections = ["ctl", .. DcsSections.Supported];
 
+    /// <summary>The configuration file of the packaged systemd unit.</summary>
+    private const string ServiceConfigurationPath = "/etc/haagent/haagent.yml";
+
     private CtlConfiguration(JsonObject root, string? path, ImmutableArray<string> warnings)
     {
         Root = root;
@@ -103,12 +106,13 @@ public sealed class CtlConfiguration
         [
             System.IO.Path.Combine(configurationHome, "haagent", "haagentctl.yaml"),
             System.IO.Path.Combine(configurationHome, "patroni", "patronictl.yaml"),
+            ServiceConfigurationPath,
         ];
     }
 
     /// <summary>
     /// Returns the configuration path; null if there is no readable file. A specified path that is unreadable is an
-    /// error, unless it is one of the default paths.
+    /// error, unless it is one of the default paths in the user's directory.
     /// </summary>
     private static string? FindPath(string? optionPath, IReadOnlyDictionary<string, string> environment)
     {
@@ -116,7 +120,7 @@ public sealed class CtlConfiguration
         var explicitPath = new[] { optionPath }
             .Concat(PathVariables.Select(environment.GetValueOrDefault))
             .FirstOrDefault(path => !string.IsNullOrEmpty(path));
-        if (explicitPath is not null && !defaults.Contains(explicitPath))
+        if (explicitPath is not null && !defaults.Remove(ServiceConfigurationPath).Contains(explicitPath))
         {
             // The error message is Patroni's wording.
             return FileAccessChecks.CanRead(explicitPath)

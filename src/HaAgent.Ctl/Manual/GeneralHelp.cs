@@ -48,8 +48,8 @@ internal static class GeneralHelp
     public static readonly (string Name, string Description)[] Files =
     [
         (
-            "~/.config/haagent/haagentctl.yaml, ~/.config/patroni/patronictl.yaml",
-            "The default configuration files. If XDG_CONFIG_HOME is set, it replaces ~/.config."
+            "~/.config/haagent/haagentctl.yaml, ~/.config/patroni/patronictl.yaml, /etc/haagent/haagent.yml",
+            "The first readable one is the default. If XDG_CONFIG_HOME is set, it replaces ~/.config."
         ),
     ];
 

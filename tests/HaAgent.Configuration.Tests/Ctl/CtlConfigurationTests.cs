@@ -38,7 +38,7 @@ public sealed class CtlConfigurationTests : IDisposable
     [Fact]
     public void UsesHome_WhenXdgConfigHomeIsUnset() =>
         Assert.Equal(
-            ["/h/.config/haagent/haagentctl.yaml", "/h/.config/patroni/patronictl.yaml"],
+            ["/h/.config/haagent/haagentctl.yaml", "/h/.config/patroni/patronictl.yaml", "/etc/haagent/haagent.yml"],
             CtlConfiguration.GetDefaultPaths(TestVariables.Create(("HOME", "/h")))
         );
 
