@@ -44,18 +44,8 @@ internal static class Program
     /// <summary>
     /// Returns the name under which the program was invoked, which may be a symbolic link such as <c>patronictl</c>.
     /// </summary>
-    /// <remarks><see cref="Environment.ProcessPath"/> cannot be used, because it resolves symbolic links.</remarks>
-    private static string GetInvokedName()
-    {
-        try
-        {
-            var invokedPath = OperatingSystem.IsLinux() ? File.ReadAllText("/proc/self/cmdline").Split('\0')[0] : "";
-            var name = Path.GetFileName(invokedPath);
-            return name is "" or "dotnet" ? DefaultName : name;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            return DefaultName;
-        }
-    }
+    private static string GetInvokedName() =>
+        Path.GetFileName(ProcessEnvironment.ReadInvokedPath()) is { } name and not ("" or "dotnet")
+            ? name
+            : DefaultName;
 }

@@ -20,6 +20,13 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int waitpid(int pid, int* status, int options);
 
+    /// <summary>
+    /// Replaces the program of this process, and passes on the environment with which the process was started. The last
+    /// element of <paramref name="argv"/> must be null. Returns only after a failure. See execv(3).
+    /// </summary>
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int execv(string path, string?[] argv);
+
     /// <summary>Makes this process the leader of a new session. See setsid(2).</summary>
     [LibraryImport(LibraryName)]
     public static partial int setsid();

@@ -23,6 +23,7 @@ using HaAgent.Scripts;
 using HaAgent.Settings;
 using HaAgent.Startup;
 using HaAgent.Systemd;
+using HaAgent.Upgrade;
 
 namespace HaAgent;
 
@@ -70,6 +71,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     private readonly PostmasterLogForwarder _postmasterOutput;
     private readonly ShutdownSignal _shutdown = new();
+    private readonly InPlaceRestart _inPlaceRestart;
 
     /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
@@ -134,6 +136,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _rest = CreateRestService();
+        _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
             _logger,
             ProductVersion.Current,
@@ -189,6 +192,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
 
         _settings.Changed += loop.Wake;
+        _inPlaceRestart.Changed += loop.Wake;
         _publishedStatus.Published += OnPublished;
         var exitCode = 1;
         var loopTask = LoopThread.Start("haagent-loop", () =>
@@ -218,6 +222,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// </summary>
     public void Reload() => _settings.ReloadLocal();
 
+    /// <summary>Handles SIGUSR2, which a package upgrade sends.</summary>
+    public void RestartInPlace() => _inPlaceRestart.Request();
+
     void ISettingsListener.OnReloadStarted() => Status.OnReloadStarted();
 
     void ISettingsListener.ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig) =>
@@ -239,6 +246,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// </summary>
     public void Stop()
     {
+        _inPlaceRestart.Disable();
         HostLog.ShuttingDown(_logger);
         Status.OnStopping("shutting down");
         _shutdown.Request();
@@ -399,6 +407,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             {
                 _peers.CheckPeersIfDue(cluster, _identity.Name);
             }
+
+            _inPlaceRestart.OnCycleCompleted(status, _scripts.HasUnfinishedCallbacks);
         }
     }
 }

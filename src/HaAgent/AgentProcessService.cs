@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 
@@ -78,6 +79,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
         using var stop = lifetime.ApplicationStopping.Register(agent.Stop);
         using var reload = RegisterSignalHandler(PosixSignal.SIGHUP, agent.Reload);
+        using var restart = RegisterSignalHandler((PosixSignal)Libc.SIGUSR2, agent.RestartInPlace);
         using var interrupt = RegisterSignalHandler(PosixSignal.SIGINT, lifetime.StopApplication);
         return await agent.RunAsync();
     }

@@ -6,8 +6,11 @@ using HaAgent.Logging;
 using HaAgent.Postgres.Preflight;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
+using HaAgent.Settings;
 using HaAgent.Setup;
 using HaAgent.Systemd;
+using HaAgent.Upgrade;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent;
 
@@ -22,6 +25,11 @@ internal static class Program
             return GuardCommand.Run(recordPath);
         }
 
+        if (args is [InPlaceRestart.CheckCommand, .. var agentArguments])
+        {
+            return await CheckStartAsync(agentArguments);
+        }
+
         FileSizeLimit.IgnoreSignal();
         if (AgentArguments.Parse(args, out var error) is not { } arguments)
         {
@@ -32,7 +40,7 @@ internal static class Program
         switch (arguments.Command)
         {
             case AgentArguments.AgentCommand.Version:
-                Console.WriteLine($"haagent {ProductVersion.Current}");
+                Console.WriteLine(DescribeVersion());
                 return 0;
             case AgentArguments.AgentCommand.Help:
                 Console.WriteLine(AgentArguments.Usage);
@@ -57,9 +65,33 @@ internal static class Program
         }
     }
 
+    /// <summary>Scripts that call the agent as <c>patroni</c> expect a version number of Patroni.</summary>
+    private static string DescribeVersion() =>
+        Path.GetFileName(ProcessEnvironment.ReadInvokedPath()) == "patroni"
+            ? $"patroni {ProductVersion.Patroni}"
+            : $"haagent {ProductVersion.Current}";
+
+    /// <summary>Checks whether an agent could start with these arguments, while another agent is running.</summary>
+    private static async Task<int> CheckStartAsync(string[] args)
+    {
+        try
+        {
+            var arguments = AgentArguments.Parse(args, out var error) ?? throw new ConfigurationException(error);
+            var (options, _) = await LoadOptionsAsync(arguments);
+            _ = new SettingsSource(options, NullLogger.Instance);
+            return 0;
+        }
+        catch (ConfigurationException e)
+        {
+            await Console.Error.WriteLineAsync(e.Message);
+            return ExitCodes.ConfigurationError;
+        }
+    }
+
     /// <summary>Runs the agent until it exits. <see cref="AgentComposition"/> describes its components.</summary>
     private static async Task<int> RunAgentAsync(AgentArguments arguments)
     {
+        InheritedChildren.ReapInBackground();
         var (options, notices) = await LoadOptionsAsync(arguments);
         using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
         foreach (var notice in notices)

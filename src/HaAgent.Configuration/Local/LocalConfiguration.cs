@@ -156,6 +156,9 @@ public sealed class LocalConfiguration
         return TextualForm.AreDeepEqual(reloaded.Root, Root) ? null : reloaded;
     }
 
+    /// <summary>Returns the environment variables from which this configuration was loaded.</summary>
+    public IReadOnlyDictionary<string, string> GetEnvironment() => _environment;
+
     /// <summary>
     /// Returns the content of the configuration files, overridden by the environment variables. Without a file, returns
     /// the inline YAML (the value of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>) if there is any, and

@@ -19,6 +19,22 @@ public static class ProcessEnvironment
             .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
+    /// Returns the first element of the command line, or an empty string if it cannot be read. In contrast to
+    /// <see cref="Environment.ProcessPath"/>, it can be a symbolic link such as <c>patroni</c>, or a relative path.
+    /// </summary>
+    public static string ReadInvokedPath()
+    {
+        try
+        {
+            return File.ReadAllText("/proc/self/cmdline").Split('\0')[0];
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    /// <summary>
     /// Returns whether a variable must be withheld from the operator's scripts. The agent's settings are withheld
     /// because they may contain passwords. Variables from systemd are withheld if they apply only to the agent's own
     /// process.

@@ -89,6 +89,7 @@ internal sealed class StatusPublisher(
                     ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
                 ) ?? "",
                 Job = view.Job?.Label,
+                HasOperation = view.State.Operation is not null,
                 RenewalDelays = renewalMeter.Delays,
                 RenewalLatencies = renewalMeter.Latencies,
                 Guard = view.Guard,

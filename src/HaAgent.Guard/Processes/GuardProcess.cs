@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Processes;
 
@@ -21,6 +22,9 @@ public sealed class GuardProcess : IDisposable
     public int Pid { get; }
 
     public bool IsAlive => !WaitForExit(TimeSpan.Zero);
+
+    /// <summary>Whether the guard's executable has been replaced or removed, as by a package upgrade.</summary>
+    public bool IsOutdated => ProcFs.ReadLinkTarget(Pid, "exe"u8, new byte[Libc.PATH_MAX]).EndsWith(" (deleted)"u8);
 
     /// <summary>Opens a handle to the guard with the given PID.</summary>
     /// <param name="pid">The PID of the guard, or 0 if there is none.</param>

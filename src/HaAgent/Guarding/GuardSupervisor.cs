@@ -143,11 +143,8 @@ internal sealed class GuardSupervisor : IDisposable
         // Adopt the guard only if it sees the same data directory. A guard in an older mount namespace may see a
         // different directory at that path, and would then not find the server.
         var seesOurDirectory = DirectoryMatch.SeesSameDirectory(existing.Pid, DataDirectory);
-        if (
-            seesOurDirectory
-            && _deadlineRecord.GuardVersion == DeadlineRecord.ProtocolVersion
-            && HasGuardPolled(since: Now - MaxPollAge)
-        )
+        var isCurrent = _deadlineRecord.GuardVersion == DeadlineRecord.ProtocolVersion && !existing.IsOutdated;
+        if (seesOurDirectory && isCurrent && HasGuardPolled(since: Now - MaxPollAge))
         {
             GuardLog.Adopted(_log, existing.Pid);
             return existing;

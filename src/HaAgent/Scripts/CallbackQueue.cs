@@ -27,6 +27,18 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
 
     private sealed record Entry(Callback Callback, ImmutableArray<string> Command, TimeSpan Timeout);
 
+    /// <summary>Whether a callback is running or pending.</summary>
+    public bool IsBusy
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _worker is not null || _reloadWorker is not null;
+            }
+        }
+    }
+
     public void Enqueue(Callback callback, ImmutableArray<string> command, TimeSpan timeout)
     {
         var entry = command.IsEmpty ? null : new Entry(callback, command, timeout);

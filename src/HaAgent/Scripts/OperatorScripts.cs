@@ -14,6 +14,8 @@ internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOpe
     private readonly CallbackQueue _callbacks = new(clock, logger);
     private readonly ConcurrentDictionary<string, ScriptRunner> _runnersByName = new(StringComparer.Ordinal);
 
+    public bool HasUnfinishedCallbacks => _callbacks.IsBusy;
+
     public void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout) =>
         _callbacks.Enqueue(callback, command, timeout);
 

@@ -1,0 +1,154 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
+using HaAgent.Linux;
+using HaAgent.Settings;
+
+namespace HaAgent.Upgrade;
+
+/// <summary>
+/// Replaces the agent's process with the executable that is now installed. PostgreSQL, the lease and the lease guard's
+/// deadline stay as they are, and the new agent takes them over as it would after a crash.
+/// </summary>
+/// <remarks>
+/// The process keeps its PID, so the service manager need not restart it. See docs/adr/0043-packages-and-upgrades.md.
+/// </remarks>
+/// <param name="configuration">The local configuration with which this agent was started.</param>
+internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger logger)
+{
+    /// <summary>
+    /// The first argument that makes <c>haagent</c> only check whether it could start with the other arguments. An old
+    /// version passes it to a new one, so it must never change.
+    /// </summary>
+    public const string CheckCommand = "check-start";
+
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(60);
+
+    // Find the path at startup, because /proc/self/exe no longer resolves after the file has been replaced.
+    private readonly string _executable = FindExecutable();
+    private readonly string[] _arguments = Environment.GetCommandLineArgs()[1..];
+    private volatile bool _isRequested;
+    private volatile bool _isDisabled;
+
+    // Only the loop thread uses these fields.
+    private Task<string?>? _check;
+    private string? _loggedObstacle;
+
+    /// <summary>Raised on any thread when <see cref="OnCycleCompleted"/> can take the next step.</summary>
+    public event Action? Changed;
+
+    /// <summary>Asks for a restart. Thread-safe.</summary>
+    public void Request()
+    {
+        _isRequested = true;
+        Changed?.Invoke();
+    }
+
+    /// <summary>Prevents any restart, because the new process would not know of a shutdown. Thread-safe.</summary>
+    public void Disable() => _isDisabled = true;
+
+    /// <summary>Takes the next step of a requested restart. Does not return if that step is the restart.</summary>
+    /// <remarks>Call this method on the loop thread, so that no job can start during the call.</remarks>
+    public void OnCycleCompleted(NodeStatus status, bool hasUnfinishedCallbacks)
+    {
+        if (!_isRequested || _isDisabled || _check is { IsCompleted: false })
+        {
+            return;
+        }
+
+        if ((hasUnfinishedCallbacks ? "a callback is running" : AgentRestartCheck.FindObstacle(status)) is { } obstacle)
+        {
+            Postpone(obstacle);
+            return;
+        }
+
+        if (_check is null)
+        {
+            UpgradeLog.Restarting(logger, _executable);
+            _check = Task.Run(FindProblemAsync);
+            _check.ConfigureAwait(false).GetAwaiter().OnCompleted(() => Changed?.Invoke());
+            return;
+        }
+
+        var check = _check;
+        (_isRequested, _check, _loggedObstacle) = (false, null, null);
+        var problem = check.Result ?? Execute();
+        UpgradeLog.Refused(logger, ProductVersion.Current, problem);
+    }
+
+    private void Postpone(string obstacle)
+    {
+        // The files may change during the wait, so they are checked again afterwards.
+        _check = null;
+        if (obstacle != _loggedObstacle)
+        {
+            _loggedObstacle = obstacle;
+            UpgradeLog.Postponed(logger, obstacle);
+        }
+    }
+
+    /// <summary>Returns only if the program could not be replaced, and then describes the error.</summary>
+    private string Execute()
+    {
+        _ = Libc.execv(_executable, [_executable, .. _arguments, null]);
+        return $"{_executable} cannot be executed: {Marshal.GetLastPInvokeErrorMessage()}";
+    }
+
+    /// <summary>Returns why the new process could not take over the running server, or null if it can.</summary>
+    private async Task<string?> FindProblemAsync()
+    {
+        try
+        {
+            var current = configuration.Reload() ?? configuration;
+            return StartupOnlySettings.FindChanged(configuration.Root, current.Root).FirstOrDefault() is { } setting
+                ? $"{setting} has changed in the configuration, and such a change needs a stop and a start of the agent"
+                : await RunCheckCommandAsync();
+        }
+        catch (Exception e) when (e is ConfigurationException or Win32Exception)
+        {
+            return e.Message;
+        }
+    }
+
+    private async Task<string?> RunCheckCommandAsync()
+    {
+        var startInfo = new ProcessStartInfo(_executable, [CheckCommand, .. _arguments])
+        {
+            RedirectStandardError = true,
+        };
+        foreach (var (name, value) in configuration.GetEnvironment())
+        {
+            startInfo.Environment[name] = value;
+        }
+
+        using var timeout = new CancellationTokenSource(CheckTimeout);
+        using var process = Process.Start(startInfo)!; // Null is returned only with UseShellExecute.
+        try
+        {
+            var errors = await process.StandardError.ReadToEndAsync(timeout.Token);
+            await process.WaitForExitAsync(timeout.Token);
+            return process.ExitCode == 0
+                ? null
+                : $"{_executable} would not start (exit code {process.ExitCode}): {errors.Trim()}";
+        }
+        catch (OperationCanceledException)
+        {
+            process.Kill(entireProcessTree: true);
+            return $"{_executable} did not check the configuration within {CheckTimeout.TotalSeconds} s";
+        }
+    }
+
+    /// <summary>
+    /// Prefers the path by which the agent was started. That path may contain a symbolic link, which determines the
+    /// name of the process or leads to the new version.
+    /// </summary>
+    private static string FindExecutable()
+    {
+        var resolved = Environment.ProcessPath ?? "";
+        var invoked = ProcessEnvironment.ReadInvokedPath();
+        return Path.IsPathRooted(invoked) ? invoked : resolved;
+    }
+}

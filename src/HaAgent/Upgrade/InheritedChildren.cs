@@ -1,0 +1,25 @@
+using System.Globalization;
+using HaAgent.Linux;
+
+namespace HaAgent.Upgrade;
+
+/// <summary>
+/// Reaps the children that this process had before an <see cref="InPlaceRestart"/>, such as the previous lease guard.
+/// The runtime reaps only the children that it has started, so these would remain as zombies.
+/// </summary>
+internal static class InheritedChildren
+{
+    /// <summary>Call this method before any process is started.</summary>
+    public static void ReapInBackground()
+    {
+        var list = $"/proc/self/task/{Environment.ProcessId}/children";
+        var children = File.Exists(list) ? File.ReadAllText(list) : "";
+        foreach (var child in children.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var pid = int.Parse(child, CultureInfo.InvariantCulture);
+            new Thread(() => Reap(pid)) { IsBackground = true, Name = "haagent-reaper" }.Start();
+        }
+    }
+
+    private static unsafe void Reap(int pid) => _ = Libc.waitpid(pid, status: null, options: 0);
+}

@@ -1,0 +1,61 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Lifecycle;
+
+public class InPlaceRestartTests : ClusterTestBase
+{
+    [Fact]
+    public async Task KeepsServerAndLock_AndRefusesOrWaitsWhenRestartWouldHarm()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+            }
+        );
+        var before = (leader.FindPostmasterPid(), (await Cluster.ReadLeaderKeyAsync()).CreateRevision);
+        await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(20));
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        var file = await File.ReadAllTextAsync(leader.ConfigurationFile);
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(Cluster.Scope, "other"));
+        await SignalAndWaitForLogAsync(leader, "scope has changed in the configuration");
+
+        var binDirectory = leader.Configuration.BinDirectory;
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(binDirectory, "/nowhere"));
+        await SignalAndWaitForLogAsync(leader, "would not start (exit code 1): postgresql.bin_dir");
+
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file);
+        (
+            await Cluster.Ctl.RunAsync(["restart", Cluster.Scope, "--scheduled", "2099-01-01", "--force"])
+        ).EnsureSuccess();
+        await SignalAndWaitForLogAsync(leader, "postponed, because a restart of PostgreSQL is scheduled");
+        Assert.Equal(1, CountStarts(leader));
+
+        (await Cluster.Ctl.RunAsync(["flush", Cluster.Scope, "restart", "--force"])).EnsureSuccess();
+        await Eventually.HoldsAsync("the agent has started again", LongTimeout, () => CountStarts(leader) == 2);
+        await Cluster.WaitForLeaderAsync(leader, LongTimeout);
+        await TestCluster.WaitForCyclesAsync(leader, 2, LongTimeout);
+
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.True(leader.IsRunning);
+        Assert.Equal("", writer.LastFailure);
+        Assert.Equal(before, (leader.FindPostmasterPid(), (await Cluster.ReadLeaderKeyAsync()).CreateRevision));
+    }
+
+    private static int CountStarts(TestNode node) =>
+        File.ReadLines(node.LogFile).Count(line => line.Contains(" starts: member ", StringComparison.Ordinal));
+
+    private static async Task SignalAndWaitForLogAsync(TestNode node, string message)
+    {
+        Assert.True(node.Agent.Send(Signal.User2));
+        await Eventually.HoldsAsync($"the agent logs: {message}", LongTimeout, () =>
+            File.ReadAllText(node.LogFile).Contains(message, StringComparison.Ordinal)
+        );
+    }
+}
