@@ -67,13 +67,41 @@ need_test_tools() {
   need wrk wrk
 }
 
+# The options are those of the verb "package", which builds every architecture and format by default.
+need_packaging_tools() {
+  need_linker
+  if [[ $* != *amd64* ]]; then
+    need binutils-aarch64-linux-gnu aarch64-linux-gnu-objcopy
+    need libc6-dev-arm64-cross /usr/aarch64-linux-gnu/lib/crt1.o
+    compgen -G '/usr/lib/gcc-cross/aarch64-linux-gnu/*/libgcc.a' >/dev/null || missing+=(libgcc-12-dev-arm64-cross)
+  fi
+  [[ $* == *deb* || $* == *tar* ]] || need rpm rpmbuild
+}
+
+need_systemd_host() {
+  need debootstrap debootstrap
+  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
+  need systemd-container systemd-nspawn
+}
+
+need_package_test_tools() {
+  need_systemd_host
+  need_packaging_tools
+  need lintian lintian
+  need qemu-user-static qemu-aarch64-static
+  need rpmlint rpmlint
+}
+
 find_missing_packages() {
   need ca-certificates /etc/ssl/certs/ca-certificates.crt # for NuGet
   case "$* " in
     *' --help '* | *' -h '*) ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
+    'package '*) need_packaging_tools "$@" ;;
+    'test-packages '*) need_cluster && need_package_test_tools ;;
     'demo '*) need_linker && need_cluster ;;
-    'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;
+    'test --all '*) need_linker && need_cluster && need_test_tools && need_systemd_host ;;
+    'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;
     'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
   esac
   case "$* " in

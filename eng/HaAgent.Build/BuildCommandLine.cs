@@ -50,7 +50,15 @@ internal static class BuildCommandLine
             CreateVerb("coverage", "Write an HTML coverage report to artifacts/coverage.")
                 .WithAction(_ => CoverageReport.WriteAsync(cancellation)),
             CreateVerb("publish", "Compile the native programs into artifacts/publish.")
-                .WithAction(_ => NativePrograms.PublishAsync(idlePriority: false, cancellation)),
+                .WithAction(_ =>
+                    NativePrograms.PublishAsync(TargetArchitecture.Amd64, idlePriority: false, cancellation)
+                ),
+            PackageVerb.Create(cancellation),
+            CreateFilteredVerb(
+                "test-packages",
+                "Test the files in artifacts/packages. Needs root.",
+                suites.PackagesAsync
+            ),
             CreateVerb("docs", "Build the documentation site into artifacts/site.")
                 .WithAction(_ => DocumentationSite.BuildAsync(cancellation)),
             CreateVerb("decisions", "Regenerate docs/decisions.md.").WithAction(_ => suites.WriteDecisionsAsync()),

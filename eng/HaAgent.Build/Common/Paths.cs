@@ -11,6 +11,13 @@ internal static class Paths
 
     public static string Published => Path.Join(Artifacts, "publish");
 
+    /// <summary>The intermediate files of the native compilation.</summary>
+    public static string NativeBuild => Path.Join(Artifacts, "native");
+
+    public static string Packages => Path.Join(Artifacts, "packages");
+
+    public static string Packaging => Path.Join(Root, "packaging");
+
     public static string TestResults => Path.Join(Artifacts, "test-results");
 
     /// <summary>The files in the root directory that affect the compilation of every project.</summary>

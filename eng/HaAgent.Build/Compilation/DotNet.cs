@@ -26,23 +26,29 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     }
 
     /// <summary>Compiles a project to a native executable in <paramref name="output"/>.</summary>
-    public Task PublishNativeAsync(string project, string output, CancellationToken cancellation) =>
+    public Task PublishNativeAsync(
+        string project,
+        TargetArchitecture target,
+        string output,
+        CancellationToken cancellation
+    ) =>
         CompileAsync(
             [
                 "publish",
                 project,
                 "--runtime",
-                "linux-x64",
+                target.Runtime,
                 "--self-contained",
                 "--output",
                 output,
                 // Use separate intermediate files, so that the native build and the ordinary build do not invalidate
                 // each other.
                 "--artifacts-path",
-                Path.Join(Paths.Artifacts, "native"),
+                Paths.NativeBuild,
                 // Use a temporary lock file, because the committed ones do not list the native compiler.
                 "-p:NuGetLockFilePath=obj/publish.lock.json",
                 "-p:PublishAot=true",
+                $"-p:ObjCopyName={target.GetTool("objcopy")}",
                 "-p:IlcTreatWarningsAsErrors=false",
                 "-p:DebugType=none",
                 "-p:StaticWebAssetsEnabled=false",

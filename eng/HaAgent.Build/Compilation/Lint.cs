@@ -7,7 +7,13 @@ namespace HaAgent.Build.Compilation;
 internal static class Lint
 {
     private static readonly string[] RestoreTools = ["tool", "restore"];
-    private static readonly string[] ShellScripts = ["build.sh", ".ci/run", "tests/HaAgent.Testing/Patroni/unpack.sh"];
+    private static readonly string[] ShellScripts =
+    [
+        "build.sh",
+        ".ci/run",
+        "tests/HaAgent.Testing/Patroni/unpack.sh",
+        .. Paths.GetSourceFiles("packaging/deb", "packaging/libexec").Where(IsShellScript),
+    ];
 
     public static async Task FormatAsync(CancellationToken cancellation)
     {
@@ -32,4 +38,6 @@ internal static class Lint
             throw new BuildException($"Some files are not formatted. Run \"./build.sh format\".\n{e.Message}");
         }
     }
+
+    private static bool IsShellScript(string file) => File.ReadLines(file).FirstOrDefault() == "#!/bin/sh";
 }

@@ -1,3 +1,4 @@
+using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 
 namespace HaAgent.Build.Testing;
@@ -42,6 +43,11 @@ internal static class Suites
             Timeout = TimeSpan.FromHours(1),
         };
 
+    /// <summary>All tests of the files in <c>artifacts/packages</c>, including those that need every format.</summary>
+    public static TestSuite Packages { get; } =
+        WithPackages(new TestSuite(EndToEnd.Project))
+            .WithArguments("-namespace", $"{EndToEnd.Project}.Packages", "-explicit", "on");
+
     /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
     public static TestSuite EtcdCompatibility { get; } =
         Dcs.WithArguments(
@@ -79,6 +85,9 @@ internal static class Suites
 
     public static TestSuite FullSimulation { get; } =
         Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
+
+    /// <summary>Returns a suite that also tests the amd64 <c>.deb</c> files in <c>artifacts/packages</c>.</summary>
+    public static TestSuite WithPackages(TestSuite suite) => suite.WithVariable("HAAGENT_PACKAGES", Paths.Packages);
 
     /// <summary>Returns a suite that runs each fuzz property with 4,000 inputs instead of 150.</summary>
     public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");

@@ -41,7 +41,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         var output = Path.Join(Paths.Artifacts, "simulator");
         await using (var dotnet = new DotNet())
         {
-            await dotnet.PublishNativeAsync($"tests/{Project}", output, cancellation);
+            await dotnet.PublishNativeAsync($"tests/{Project}", TargetArchitecture.Amd64, output, cancellation);
         }
 
         return await RunAsync(Path.Join(output, Project), arguments);

@@ -34,6 +34,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([suite], TestSelection.All);
     }
 
+    public Task<int> PackagesAsync(TestSelection selection) => BuildAndRunAsync([Suites.Packages], selection);
+
     public async Task<int> NewestEtcdAsync(TestSelection selection)
     {
         await using var scope = new ProcessScope();

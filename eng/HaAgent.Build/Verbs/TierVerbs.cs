@@ -3,6 +3,7 @@ using Bullseye;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Mutation;
+using HaAgent.Build.Packaging;
 using HaAgent.Build.Processes;
 using HaAgent.Build.Servers;
 using HaAgent.Build.Testing;
@@ -54,11 +55,14 @@ internal sealed class TierVerbs
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
-        AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.NativeEndToEnd);
+        AddTests("end-to-end", after: ["newest-etcd", "package"], Suites.WithPackages(Suites.NativeEndToEnd));
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
-        Add("mutants", after: ["publish"], TestMutantsAsync);
+        Add("package", after: ["publish"], () =>
+            new Packager(_cancellation).WriteAsync([TargetArchitecture.Amd64], [PackageFormat.Deb])
+        );
+        Add("mutants", after: ["package"], TestMutantsAsync);
         AddTests("simulation", after: ["mutants"], Suites.FullSimulation with { IdlePriority = true });
 
         Add("docs", after: [], () => DocumentationSite.BuildAsync(_cancellation));

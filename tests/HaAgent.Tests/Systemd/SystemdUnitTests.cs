@@ -1,29 +1,21 @@
-using System.Globalization;
+using HaAgent.ProcessOptions;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Systemd;
 
 /// <summary>
-/// Checks the settings of the shipped systemd unit, and validates the unit with <c>systemd-analyze</c>.
+/// Checks the shipped systemd unit, and the handwritten manual page and completion scripts of the agent.
 /// </summary>
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
 public class SystemdUnitTests
 {
-    private const string DropIn = "before-systemd-253.conf";
-
-    /// <summary>
-    /// systemd before version 253 logs this warning for the unit's <c>Type=</c> line, even if a drop-in overrides the
-    /// line.
-    /// </summary>
-    private const string UnknownTypeWarning = "Failed to parse service type, ignoring: notify-reload";
-
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly string UnitDirectory = Path.Join(FindRepository(), "systemd");
 
     [Theory]
-    [InlineData("Type=notify-reload")]
+    [InlineData("Type=notify")]
     [InlineData("User=postgres")]
     [InlineData("KillMode=process")]
     [InlineData("RuntimeDirectory=haagent")]
@@ -35,29 +27,34 @@ public class SystemdUnitTests
     public void HasSettingsThatProtectPostgres(string line) =>
         Assert.Contains(line, File.ReadAllLines(Path.Join(UnitDirectory, "haagent.service")));
 
-    [Fact]
-    public async Task IsValid_OnSystemd253OrLater()
+    [Theory]
+    [InlineData("man/haagent.1")]
+    [InlineData("completion/haagent.bash")]
+    [InlineData("completion/haagent.zsh")]
+    [InlineData("completion/haagent.fish")]
+    public void PackagedFileHasEveryOption(string file)
     {
-        Assert.Equal(
-            await SupportsNotifyReloadAsync() ? [] : [UnknownTypeWarning],
-            await VerifyUnitAsync(dropIn: null)
-        );
+        var text = File.ReadAllText(Path.Join(FindRepository(), "packaging", file))
+            .Replace("\\-", "-", StringComparison.Ordinal)
+            .Replace("-l ", "--", StringComparison.Ordinal);
+        var options = AgentArguments
+            .Usage.Split([' ', '[', ']', '|', '\n'])
+            .Where(word => word.StartsWith("--", StringComparison.Ordinal));
+
+        Assert.All(options, option => Assert.Contains(option, text, StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task IsValidOnOlderSystemd_WithDropIn()
+    public async Task IsValid()
     {
-        var dropIn = await File.ReadAllTextAsync(
-            Path.Join(UnitDirectory, DropIn),
+        var unit = await File.ReadAllTextAsync(
+            Path.Join(UnitDirectory, "haagent.service"),
             TestContext.Current.CancellationToken
         );
-        Assert.Equal(await SupportsNotifyReloadAsync() ? [] : [UnknownTypeWarning], await VerifyUnitAsync(dropIn));
-        Assert.Contains("\nType=notify\n", dropIn, StringComparison.Ordinal);
+        Assert.Empty(await VerifyUnitAsync(unit));
 
-        // A deliberate typo proves that systemd reads the drop-in.
-        var typoWarnings = await VerifyUnitAsync(
-            dropIn.Replace("ExecReload=", "ExecReloaf=", StringComparison.Ordinal)
-        );
+        // A deliberate typo proves that systemd reads the unit.
+        var typoWarnings = await VerifyUnitAsync(unit.Replace("ExecReload=", "ExecReloaf=", StringComparison.Ordinal));
         Assert.Contains(typoWarnings, warning => warning.Contains("'ExecReloaf'", StringComparison.Ordinal));
     }
 
@@ -65,7 +62,7 @@ public class SystemdUnitTests
     /// Runs <c>systemd-analyze verify</c> on the unit in an otherwise empty root directory, and returns the warnings
     /// without their file locations.
     /// </summary>
-    private static async Task<IReadOnlyList<string>> VerifyUnitAsync(string? dropIn)
+    private static async Task<IReadOnlyList<string>> VerifyUnitAsync(string unit)
     {
         using var root = TempDirectory.Create("root");
         var units = Directory.CreateDirectory(root.GetFilePath("etc/systemd/system")).FullName;
@@ -80,12 +77,7 @@ public class SystemdUnitTests
             File.SetUnixFileMode(root.GetFilePath(executable), (UnixFileMode)0b111_101_101);
         }
 
-        File.Copy(Path.Join(UnitDirectory, "haagent.service"), Path.Join(units, "haagent.service"));
-        if (dropIn is not null)
-        {
-            WriteFile(Path.Join(units, "haagent.service.d", DropIn), dropIn);
-        }
-
+        WriteFile(Path.Join(units, "haagent.service"), unit);
         var verified = await CommandRunner.RunAsync(
             InstalledPrograms.SystemdAnalyze,
             ["verify", "--root=" + root.Path, "--man=no", "haagent.service"],
@@ -99,14 +91,6 @@ public class SystemdUnitTests
                 line.StartsWith(root.Path, StringComparison.Ordinal) ? line.Split(": ", 2)[1] : line
             ),
         ];
-    }
-
-    private static async Task<bool> SupportsNotifyReloadAsync()
-    {
-        // The output begins like this: systemd 252 (252.38-1~deb12u1)
-        var version = await CommandRunner.RunAsync(InstalledPrograms.SystemdAnalyze, ["--version"], CommandTimeout);
-        var fields = version.EnsureSuccess().Out.Split(' ');
-        return int.Parse(fields[1].Split('.', '~', '-')[0], CultureInfo.InvariantCulture) >= 253;
     }
 
     private static void WriteFile(string path, string text)

@@ -1,0 +1,8 @@
+namespace HaAgent.Build.Packaging;
+
+internal enum PackageFormat
+{
+    Deb,
+    Rpm,
+    Tar,
+}

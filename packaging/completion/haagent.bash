@@ -1,0 +1,12 @@
+# Completion of haagent for bash.
+_haagent() {
+  local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
+  local options='--validate-config --ignore-listen-port --print --generate-sample-config --generate-config --dsn'
+  COMPREPLY=()
+  if [[ $previous == --dsn ]]; then
+    compopt +o default
+  elif [[ $word == -* ]]; then
+    mapfile -t COMPREPLY < <(compgen -W "$options --version --help" -- "$word")
+  fi
+}
+complete -o default -F _haagent haagent

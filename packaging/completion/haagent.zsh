@@ -1,0 +1,11 @@
+#compdef haagent
+_arguments \
+  '--validate-config[Check the configuration and exit]' \
+  {-i,--ignore-listen-port}'[Do not report ports that are in use]' \
+  {-p,--print}'[Print the validated configuration]' \
+  '--generate-sample-config[Write a sample configuration]' \
+  '--generate-config[Write a configuration for a running server]' \
+  '--dsn[The connection string of the running server]:connection string:' \
+  '--version[Print the version]' \
+  {-h,--help}'[Print the usage]' \
+  ':configuration file:_files'

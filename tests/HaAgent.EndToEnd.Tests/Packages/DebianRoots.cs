@@ -1,0 +1,66 @@
+using HaAgent.Testing;
+
+namespace HaAgent.EndToEnd.Tests.Packages;
+
+/// <summary>Debian file systems that debootstrap creates once, in <c>/var/cache/haagent-tests</c>.</summary>
+internal static class DebianRoots
+{
+    private const string CacheDirectory = "/var/cache/haagent-tests";
+
+    private const string CreateHost = """
+        debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps "$suite" "$root" "$mirror"
+        printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
+        chmod 755 "$root/usr/sbin/policy-rc.d"
+        mkdir -p "$root/etc/postgresql-common/createcluster.d"
+        echo 'create_main_cluster = false' >"$root/etc/postgresql-common/createcluster.d/test.conf"
+        echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/test"
+        DEBIAN_FRONTEND=noninteractive LC_ALL=C unshare --mount --pid --fork --mount-proc --root "$root" \
+          apt-get install --yes --no-install-recommends postgresql etcd-server etcd-client patroni rpm
+        rm -r "$root/usr/sbin/policy-rc.d" "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
+        echo '127.0.0.1 localhost' >"$root/etc/hosts"
+        """;
+
+    private const string CreateArm64Libraries = """
+        debootstrap --arch=arm64 --variant=minbase --include=openssl --download-only "$suite" "$root/download" "$mirror"
+        for package in "$root"/download/var/cache/apt/archives/{libc6,libgcc-s1,libssl3*,libzstd1,zlib1g}_*.deb; do
+          [[ ! -e $package ]] || dpkg-deb --extract "$package" "$root"
+        done
+        rm -r "$root/download"
+        [[ -e $root/lib ]] || ln -s usr/lib "$root/lib"
+        """;
+
+    /// <summary>Returns a system with systemd, PostgreSQL, etcd, rpm and Debian's Patroni.</summary>
+    public static Task<string> GetHostAsync() => GetAsync("host", CreateHost);
+
+    /// <summary>Returns a directory with the shared libraries that the arm64 programs need.</summary>
+    public static Task<string> GetArm64LibrariesAsync() => GetAsync("arm64", CreateArm64Libraries);
+
+    private static async Task<string> GetAsync(string name, string script)
+    {
+        Assert.SkipUnless(ServiceUser.IsRoot, "This test needs root.");
+
+        // The programs need the glibc of the machine that compiled them, so an older release may not run them.
+        var isBookworm = (await File.ReadAllLinesAsync("/etc/os-release")).Contains("VERSION_CODENAME=bookworm");
+        var suite = isBookworm ? "bookworm" : "trixie";
+
+        // The hash in the name invalidates the directory when the script changes.
+        var hash = await BuiltPackages.RunScriptAsync("sha256sum <<<\"$1\" | cut -c1-8", script);
+        var directory = Path.Join(CacheDirectory, $"{name}-{suite}-{hash}");
+        Directory.CreateDirectory(CacheDirectory);
+        await BuiltPackages.RunScriptAsync(
+            $"""
+            exec 9>"$1.lock"
+            flock 9
+            [[ ! -d $1 ]] || exit 0
+            root=$1.new suite=$2 mirror=http://deb.debian.org/debian
+            umask 022
+            rm -rf --one-file-system "$root"
+            {script}
+            mv "$root" "$1"
+            """,
+            directory,
+            suite
+        );
+        return directory;
+    }
+}
