@@ -2,7 +2,7 @@
 site_name: HaAgent
 site_description: High availability for PostgreSQL, compatible with Patroni
 site_dir: artifacts/site
-# The site then also works without a web server.
+# The site, except for its search, then also works without a web server.
 use_directory_urls: false
 
 hooks:
@@ -26,6 +26,11 @@ theme:
       scheme: slate
       primary: indigo
       toggle: { icon: material/weather-sunny, name: Switch to light mode }
+
+plugins:
+  - search:
+      # A search for use_pg_rewind must find postgresql.use_pg_rewind.
+      separator: '[\s\-.]+'
 
 extra_css:
   - site.css
