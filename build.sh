@@ -107,7 +107,7 @@ find_missing_packages() {
   case "$* " in
     *' --help '* | *' -h '*) ;;
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
-    'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/lib/python3/dist-packages/material ;;
+    'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/share/doc/mkdocs-material/copyright ;;
   esac
 }
 
