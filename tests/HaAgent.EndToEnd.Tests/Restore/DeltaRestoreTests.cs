@@ -34,13 +34,13 @@ public sealed class DeltaRestoreTests : DataLossTestBase
         }
 
         a.Start();
-        await Cluster.WaitForLeaderAsync(a, LongTimeout);
+        await Cluster.WaitForLeaderAsync(a, RecoveryTimeout);
         await RunPgBackRestAsync(a, repository, "stanza-create");
         b.Start();
-        await Cluster.WaitUntilStreamingAsync(b, LongTimeout);
+        await Cluster.WaitUntilStreamingAsync(b, RecoveryTimeout);
         await RunPgBackRestAsync(a, repository, "--start-fast", "--compress-type=none", "backup");
         await a.QueryAsync("CREATE TABLE t AS SELECT 'after the backup' AS x");
-        await TestCluster.WaitUntilCaughtUpAsync(a, [b], LongTimeout);
+        await TestCluster.WaitUntilCaughtUpAsync(a, [b], RecoveryTimeout);
         await WaitUntilLsnIsPublishedAsync(a);
         if (stillHoldsLock)
         {
@@ -49,15 +49,15 @@ public sealed class DeltaRestoreTests : DataLossTestBase
         }
         else
         {
-            Assert.Equal(0, await a.StopAsync(LongTimeout));
-            await Cluster.WaitForLeaderAsync(b, LongTimeout);
+            Assert.Equal(0, await a.StopAsync(RecoveryTimeout));
+            await Cluster.WaitForLeaderAsync(b, RecoveryTimeout);
         }
 
         await RunPgBackRestAsync(a, repository, "--delta", "restore");
         a.Start();
-        await Cluster.WaitForLeaderAsync(b, LongTimeout);
-        await Cluster.WaitUntilStreamingAsync(a, LongTimeout);
-        await TestCluster.WaitUntilCaughtUpAsync(b, [a], LongTimeout);
+        await Cluster.WaitForLeaderAsync(b, RecoveryTimeout);
+        await Cluster.WaitUntilStreamingAsync(a, RecoveryTimeout);
+        await TestCluster.WaitUntilCaughtUpAsync(b, [a], RecoveryTimeout);
 
         Assert.Equal("after the backup", await a.QueryAsync("SELECT x FROM t"));
         Assert.Equal(0, CountLogLines(a, "pg_rewind"));
