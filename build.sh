@@ -90,6 +90,16 @@ need_package_test_tools() {
   need lintian lintian
   need qemu-user-static qemu-aarch64-static
   need rpmlint rpmlint
+need_container_tools() {
+  need aardvark-dns /usr/lib/podman/aardvark-dns
+  need buildah buildah
+  need debootstrap debootstrap
+  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
+  need iptables iptables
+  need netavark /usr/lib/podman/netavark
+  need podman podman
+  need podman-compose podman-compose
+  need runc runc
 }
 
 find_missing_packages() {
@@ -108,6 +118,11 @@ find_missing_packages() {
     *' --help '* | *' -h '*) ;;
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
     'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/share/doc/mkdocs-material/copyright ;;
+  esac
+  case "$* " in
+    *' --help '* | *' -h '*) ;;
+    'test --all '* | 'e2e '*) need_container_tools ;;
+    'soak watchdog '*) need busybox-static busybox && need cpio cpio && need qemu-system-x86 qemu-system-x86_64 ;;
   esac
 }
 

@@ -131,6 +131,7 @@ internal static class BuildCommandLine
         soak.Add(
             CreateFixedVerb("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers)
         );
+        soak.Add(CreateFixedVerb("watchdog", "Host resets by a watchdog in QEMU. Needs root.", SoakSuites.Watchdog));
         soak.Add(CreateOverloadVerb(suites));
         soak.Add(CreateProfileSoakVerb(suites));
         return soak;

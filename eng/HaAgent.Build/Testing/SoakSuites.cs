@@ -18,6 +18,9 @@ internal static class SoakSuites
     public static TestSuite Switchovers { get; } =
         SelectTests("SynchronousSwitchoverSoakTests.").WithArguments("-explicit", "only");
 
+    public static TestSuite Watchdog { get; } =
+        SelectTests("WatchdogResetSoakTests.").WithArguments("-explicit", "only");
+
     public static TestSuite Overload(int minutes, int timeoutSeconds) =>
         SelectTests("OverloadedPrimarySoakTests.")
             .WithArguments("-explicit", "only")

@@ -109,7 +109,9 @@ internal static class StartupDryRun
             && WatchdogDevice.FindAccessError(device) is { } accessError
         )
         {
-            yield return $"watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({accessError}).";
+            var warning =
+                $"watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({accessError}).";
+            yield return warning;
         }
     }
 

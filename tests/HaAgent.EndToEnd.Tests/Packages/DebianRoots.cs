@@ -5,7 +5,7 @@ namespace HaAgent.EndToEnd.Tests.Packages;
 /// <summary>Debian file systems that debootstrap creates once, in <c>/var/cache/haagent-tests</c>.</summary>
 internal static class DebianRoots
 {
-    private const string CacheDirectory = "/var/cache/haagent-tests";
+    public const string CacheDirectory = "/var/cache/haagent-tests";
 
     private const string CreateHost = """
         debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,procps "$suite" "$root" "$mirror"
@@ -20,6 +20,24 @@ internal static class DebianRoots
         echo '127.0.0.1 localhost' >"$root/etc/hosts"
         """;
 
+    private const string CreateMinimal = """
+        debootstrap --variant=minbase "$suite" "$root" "$mirror"
+        printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
+        chmod 755 "$root/usr/sbin/policy-rc.d"
+        echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/test"
+        rm -r "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
+        """;
+
+    private const string CreateKernel = """
+        mkdir -p "$root"
+        cd "$root"
+        apt-get download "$(apt-cache depends linux-image-amd64 | awk '/Depends: linux-image/ { print $2 }')"
+        dpkg-deb --fsys-tarfile ./*.deb |
+          tar --extract --transform 's,.*/,,' --wildcards '*/vmlinuz-*' '*/e1000.ko*' '*/watchdog.ko*' '*/i6300esb.ko*'
+        rm ./*.deb
+        mv vmlinuz-* vmlinuz
+        """;
+
     private const string CreateArm64Libraries = """
         debootstrap --arch=arm64 --variant=minbase --include=openssl --download-only "$suite" "$root/download" "$mirror"
         for package in "$root"/download/var/cache/apt/archives/{libc6,libgcc-s1,libssl3*,libzstd1,zlib1g}_*.deb; do
@@ -31,6 +49,12 @@ internal static class DebianRoots
 
     /// <summary>Returns a system with systemd, PostgreSQL, etcd, rpm and Debian's Patroni.</summary>
     public static Task<string> GetHostAsync() => GetAsync("host", CreateHost);
+
+    /// <summary>Returns a system with only the essential packages and apt, like Debian's container image.</summary>
+    public static Task<string> GetMinimalAsync() => GetAsync("minimal", CreateMinimal);
+
+    /// <summary>Returns a directory with Debian's <c>vmlinuz</c>, and the modules for QEMU's devices.</summary>
+    public static Task<string> GetKernelAsync() => GetAsync("kernel", CreateKernel);
 
     /// <summary>Returns a directory with the shared libraries that the arm64 programs need.</summary>
     public static Task<string> GetArm64LibrariesAsync() => GetAsync("arm64", CreateArm64Libraries);

@@ -4,6 +4,8 @@ namespace HaAgent.Testing.Processes;
 /// <remarks>Each property throws <see cref="MissingPackageException"/> if its program is not installed.</remarks>
 public static class InstalledPrograms
 {
+    public static string BusyBox => Find("busybox", package: "busybox-static");
+
     public static string Dnsmasq => Find("dnsmasq", package: "dnsmasq-base");
 
     public static string Etcd => Find("etcd", package: "etcd-server");
@@ -19,6 +21,10 @@ public static class InstalledPrograms
     public static string OpenSsl => Find("openssl", package: "openssl");
 
     public static string PgBackRest => Find("pgbackrest", package: "pgbackrest");
+
+    public static string PodmanCompose => Find("podman-compose", package: "podman-compose");
+
+    public static string Qemu => Find("qemu-system-x86_64", package: "qemu-system-x86");
 
     public static string SystemdAnalyze => Find("systemd-analyze", package: "systemd");
 
