@@ -90,6 +90,8 @@ need_package_test_tools() {
   need lintian lintian
   need qemu-user-static qemu-aarch64-static
   need rpmlint rpmlint
+}
+
 need_container_tools() {
   need aardvark-dns /usr/lib/podman/aardvark-dns
   need buildah buildah
