@@ -24,6 +24,12 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
     /// <summary>The redo pointer of the latest checkpoint, where crash recovery begins.</summary>
     public Lsn Redo { get; private init; }
 
+    /// <summary>
+    /// The checkpoint location that pgBackRest writes at a restore, so that PostgreSQL cannot start without
+    /// <c>backup_label</c>. It is reported as <see cref="Redo"/>, which is at or before the real location.
+    /// </summary>
+    private static readonly Lsn InvalidatedCheckpoint = new(0xDEAD);
+
     private const uint OldestVersion = 1300;
     private const int MinStructureBytes = 200;
     private const int MaxStructureBytes = 512; // PostgreSQL keeps the structure within one disk sector.
@@ -71,8 +77,9 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
         }
 
         var timeline = new Timeline(BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]));
-        var checkpoint = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]));
+        var location = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]));
         var redo = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
+        var checkpoint = location == InvalidatedCheckpoint ? redo : location;
         if (!timeline.IsKnown || !redo.IsKnown || redo > checkpoint)
         {
             problem = $"control file version {version} has an unknown layout. Upgrade HaAgent";
