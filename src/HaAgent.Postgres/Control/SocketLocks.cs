@@ -45,9 +45,11 @@ internal static class SocketLocks
         RemoveFromDataDirectory(realPath);
         foreach (var directory in SocketDirectories.Resolve(socketDirectories ?? DefaultDirectories, realPath))
         {
+            // A symbolic link in the data directory may lead to a directory with the sockets of other servers.
+            var target = UnixFileSystem.GetRealPath(directory) ?? directory;
             if (
-                SocketDirectories.IsWithin(directory, realPath)
-                || SocketDirectories.IsWithin(directory, options.DataDirectory)
+                SocketDirectories.IsWithin(target, realPath)
+                || SocketDirectories.IsWithin(target, options.DataDirectory)
             )
             {
                 UnixFileSystem.CreatePrivateDirectories(directory);

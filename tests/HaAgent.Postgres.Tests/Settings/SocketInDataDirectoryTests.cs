@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Tests.Support;
 
 namespace HaAgent.Postgres.Tests.Settings;
@@ -31,6 +32,21 @@ public class SocketInDataDirectoryTests
 
         void SetSocketDirectory(JsonObject configuration) =>
             configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = directory;
+    }
+
+    [Fact]
+    public async Task KeepsSocketOfOtherServer_WhenDirectoryIsLinkToSharedOne()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        var shared = Directory.CreateDirectory(Path.Combine(a.RootDirectory, "shared")).FullName;
+        var otherSocket = Path.Combine(shared, ".s.PGSQL.6432");
+        await File.WriteAllTextAsync(otherSocket, "", TestServer.Cancellation);
+        Directory.CreateSymbolicLink(Path.Combine(a.Options.DataDirectory, "run"), shared);
+
+        SocketLocks.PrepareForStart("run", a.Options.Port, a.Options);
+
+        Assert.True(File.Exists(otherSocket));
     }
 
     [Fact]
