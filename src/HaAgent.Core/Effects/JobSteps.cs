@@ -354,6 +354,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         await beforeStop.RunAsync(setPhase, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
+
+        // A shutdown cannot be undone, and no later job archives its checkpoint, so the rest ignores cancellation.
         setPhase("stopping");
         postgres.RequestFastShutdown(Now + FastShutdownTimeout);
         if (
@@ -367,7 +369,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         // PostgreSQL does not archive the segment with the shutdown checkpoint. A cluster that follows only the archive
         // would be promoted before that record, and this cluster could then not follow the new timeline.
         setPhase("archiving the shutdown checkpoint");
-        return ToJobResult(await postgres.ArchiveShutdownCheckpointAsync(cancellationToken));
+        return ToJobResult(await postgres.ArchiveShutdownCheckpointAsync(CancellationToken.None));
     }
 
     /// <summary>

@@ -16,6 +16,9 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private const string OldestSegmentName = "000000010000000000000001";
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>The limit for one segment in a demotion, during which the cluster's leader is down.</summary>
+    private static readonly TimeSpan DemotionCommandTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>Like PostgreSQL's archiver, the agent tries three times, one second apart.</summary>
     private const int MaxAttempts = 3;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -98,7 +101,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
             return false;
         }
 
-        var result = await RunShellAsync(ExpandPlaceholders(template, file, "pg_wal/" + file), cancellationToken);
+        var result = await RunShellAsync(template, file, CommandTimeout, cancellationToken);
         return result.Succeeded && File.Exists(Path.Combine(context.DataDirectory, "pg_wal", file));
     }
 
@@ -144,9 +147,10 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         }
 
         await File.WriteAllTextAsync(Path.Combine(StatusDirectory, lastSegment + ".ready"), "", cancellationToken);
-        for (var attempt = 1; await TryArchiveReadySegmentsAsync(template, cancellationToken) is { } failure; attempt++)
+        var attempts = 0;
+        while (await TryArchiveReadySegmentsAsync(template, DemotionCommandTimeout, cancellationToken) is { } failure)
         {
-            if (attempt == MaxAttempts || failure.Result.ExitCode is null)
+            if (++attempts == MaxAttempts || failure.Result.ExitCode is null)
             {
                 return $"archive_command failed for {failure.Name} ({failure.Result.ErrorSummary})";
             }
@@ -183,7 +187,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
             return;
         }
 
-        if (await TryArchiveReadySegmentsAsync(template, cancellationToken) is var (name, result))
+        if (await TryArchiveReadySegmentsAsync(template, CommandTimeout, cancellationToken) is var (name, result))
         {
             PgLog.StepFailed(context.Log, $"archiving {name} {occasion}", result.ErrorSummary);
         }
@@ -192,6 +196,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     /// <returns>The first file that could not be archived, or null if there was no failure.</returns>
     private async Task<(string Name, ProcessResult Result)?> TryArchiveReadySegmentsAsync(
         string template,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
@@ -203,7 +208,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
             }
 
             var name = Path.GetFileNameWithoutExtension(ready);
-            var result = await RunShellAsync(ExpandPlaceholders(template, name, "pg_wal/" + name), cancellationToken);
+            var result = await RunShellAsync(template, name, timeout, cancellationToken);
             if (!result.Succeeded)
             {
                 return (name, result);
@@ -215,11 +220,20 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         return null;
     }
 
-    /// <summary>Runs a command in the data directory, to which <c>%p</c> is relative.</summary>
-    private Task<ProcessResult> RunShellAsync(string command, CancellationToken cancellationToken) =>
+    /// <summary>Runs a command for a WAL file in the data directory, to which <c>%p</c> is relative.</summary>
+    private Task<ProcessResult> RunShellAsync(
+        string template,
+        string file,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
         context.Runner.RunAsync(
-            new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, UseCLocale = false },
-            CommandTimeout,
+            new Command("/bin/sh", ["-c", ExpandPlaceholders(template, file, "pg_wal/" + file)])
+            {
+                WorkingDirectory = context.DataDirectory,
+                UseCLocale = false,
+            },
+            timeout,
             cancellationToken
         );
 

@@ -38,7 +38,14 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
 
-    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) => throw Unexpected();
+    public bool HasArchivedShutdownCheckpoint { get; private set; }
+
+    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        HasArchivedShutdownCheckpoint = true;
+        return Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+    }
 
     public bool Signal(StopMode mode)
     {
