@@ -136,7 +136,8 @@ internal static class CallbackPlanner
         }
 
         // A crashed leader may restart in a moment. Do not report a demotion until this node has lost the leader lock.
-        var hasLostLock = reported.Role is PostgresRole.Primary or PostgresRole.StandbyLeader && !view.HasLease();
+        var wasLeader = reported.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
+        var hasLostLock = wasLeader && !view.HasLease();
         return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
             ? (
                 new CallbackState(PostgresRole.Demoted, 0),

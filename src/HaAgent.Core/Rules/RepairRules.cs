@@ -354,11 +354,11 @@ internal static class RepairRules
     /// directory is a restored backup, whose control file was copied from a running server.
     /// </summary>
     private static bool HasConsistentControlFile(NodeView view) =>
-        view.Directory()
-            is { HasBackupLabel: true }
-                or {
-                    State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery
-                };
+        view.Directory() is { HasBackupLabel: true }
+        || view.Directory()?.State
+            is ControlState.ShutDown
+                or ControlState.ShutDownInRecovery
+                or ControlState.InArchiveRecovery;
 
     /// <summary>Returns whether the server was a primary with the same timeline ID as the leader.</summary>
     /// <remarks>Two servers that were promoted independently might have chosen the same ID.</remarks>

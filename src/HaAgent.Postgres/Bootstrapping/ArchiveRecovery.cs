@@ -161,23 +161,27 @@ internal sealed class ArchiveRecovery(ServerContext context)
                 return postmaster?.Send(PidFd.SigInt) == true;
             }
 
-            if (context.Now - loggedAt >= LogInterval && _isPaused)
+            if (context.Now - loggedAt >= LogInterval)
             {
                 loggedAt = context.Now;
-                PgLog.RecoveryPaused(context.Log, context.DataDirectory);
-            }
-            else if (context.Now - loggedAt >= LogInterval)
-            {
-                loggedAt = context.Now;
-                PgLog.RecoveryProgress(
-                    context.Log,
-                    (context.Readings.Latest.Directory as DataDirectory.Initialized)?.Checkpoint.Lsn.ToString() ?? "?"
-                );
+                LogProgress();
             }
 
             await Task.WhenAny(serverExit, Task.Delay(PollInterval, context.Clock));
         }
 
         return false;
+    }
+
+    private void LogProgress()
+    {
+        if (_isPaused)
+        {
+            PgLog.RecoveryPaused(context.Log, context.DataDirectory);
+            return;
+        }
+
+        var directory = context.Readings.Latest.Directory as DataDirectory.Initialized;
+        PgLog.RecoveryProgress(context.Log, directory?.Checkpoint.Lsn.ToString() ?? "?");
     }
 }

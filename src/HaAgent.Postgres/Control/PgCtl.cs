@@ -181,9 +181,14 @@ internal sealed partial class PgCtl(
         var check = Task.Run(() => FindObstacle(server), CancellationToken.None);
         await TaskWait.WaitForAnyAsync(clock, deadline - Now, cancellationToken, check);
         var problem = check.IsCompleted ? await check : "the disk is not responding";
-        problem ??= await BoundedProcess.RunAsync(command, deadline, clock, cancellationToken) is { } failure
-            ? $"{command.Program} failed: {failure}"
-            : null;
+        if (
+            problem is null
+            && await BoundedProcess.RunAsync(command, deadline, clock, cancellationToken) is { } failure
+        )
+        {
+            problem = $"{command.Program} failed: {failure}";
+        }
+
         if (problem is not null && postmaster.Process == server)
         {
             LogSignalingDirectly(log, command.Arguments[0], problem);
