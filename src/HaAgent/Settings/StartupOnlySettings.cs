@@ -12,6 +12,7 @@ internal static class StartupOnlySettings
         "scope",
         "namespace",
         "haagent.guard",
+        "haagent.run_dir",
         "postgresql.data_dir",
         "postgresql.config_dir",
         "postgresql.listen",

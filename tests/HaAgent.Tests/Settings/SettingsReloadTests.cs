@@ -76,6 +76,14 @@ public sealed class SettingsReloadTests : IDisposable
     }
 
     [Fact]
+    public void TreatsRunDirectoryAsStartupOnly()
+    {
+        var reloaded = new JsonObject { ["haagent"] = new JsonObject { ["run_dir"] = "/elsewhere" } };
+
+        Assert.Equal(["haagent.run_dir"], StartupOnlySettings.FindChanged(atStartup: [], reloaded));
+    }
+
+    [Fact]
     public async Task ReconfiguresPostgres_EvenWhenNothingChanged()
     {
         var settings = Open(InitialYaml);
