@@ -1,6 +1,8 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Guard;
 using HaAgent.Logging;
 using HaAgent.Postgres.Preflight;
@@ -17,6 +19,7 @@ namespace HaAgent;
 internal static class Program
 {
     private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DcsCheckTimeout = TimeSpan.FromSeconds(10);
 
     private static async Task<int> Main(string[] args)
     {
@@ -78,13 +81,29 @@ internal static class Program
         {
             var arguments = AgentArguments.Parse(args, out var error) ?? throw new ConfigurationException(error);
             var (options, _) = await LoadOptionsAsync(arguments);
-            _ = new SettingsSource(options, NullLogger.Instance);
+            await CheckDcsAccessAsync(options.Etcd, new SettingsSource(options, NullLogger.Instance).Current);
             return 0;
         }
         catch (ConfigurationException e)
         {
             await Console.Error.WriteLineAsync(e.Message);
             return ExitCodes.ConfigurationError;
+        }
+    }
+
+    /// <summary>
+    /// The running agent keeps its old credentials and certificates while etcd rejects those in the files. A new agent
+    /// has only the files, and could then not renew the lease.
+    /// </summary>
+    /// <exception cref="ConfigurationException">etcd refuses the access, or does not respond.</exception>
+    private static async Task CheckDcsAccessAsync(EtcdOptions options, HaSettings settings)
+    {
+        var timing = new EtcdTiming(settings.Ttl, settings.LoopWait, DcsCheckTimeout);
+        var clock = BoottimeTimeProvider.Instance;
+        await using var dcs = EtcdDcs.Start(options, timing, clock, new Random(), NullLogger.Instance);
+        if (await dcs.FindAccessProblemAsync(DcsCheckTimeout, CancellationToken.None) is { } problem)
+        {
+            throw new ConfigurationException(problem);
         }
     }
 

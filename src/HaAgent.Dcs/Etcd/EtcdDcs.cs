@@ -126,6 +126,23 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _client.ReadAsync(deadline, cancellationToken);
 
+    /// <summary>Checks that this client may read the keys and write the leader key. Changes nothing.</summary>
+    /// <returns>The error message, or null if the client has that access.</returns>
+    public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var probe = EtcdRequests.ProbeLeaderPermission(_keys);
+        var reply = await _connection.RunAsync(
+            EtcdChannelKind.Bulk,
+            EtcdRetryMode.UntilDeadline,
+            attempt => _connection.CallAsync(EtcdChannelKind.Bulk, EtcdMethods.Txn, probe, attempt, cancellationToken),
+            _connection.Now + timeout,
+            cancellationToken
+        );
+        return reply.IsOk
+            ? null
+            : LoginError?.Message ?? $"{_options.SectionName}: the cluster's keys are not accessible: {reply.Status}";
+    }
+
     /// <summary>Checks whether the cluster has keys in etcd's v2 key space, which v3 clients cannot see.</summary>
     /// <param name="timeout">The timeout for each step: listing the members, and querying them.</param>
     /// <remarks>

@@ -42,8 +42,8 @@ internal static class ValidateCommand
             return ExitCodes.ConfigurationError;
         }
 
-        // The stages above find several errors at once. Finish with the very checks of a start, so that a configuration
-        // never passes here and fails there.
+        // The stages above find several errors at once. Finish with the same checks as a start, so that a start does
+        // not refuse a configuration that has passed the validation.
         try
         {
             _ = await StartupCheck.RunAsync(local, CancellationToken.None);

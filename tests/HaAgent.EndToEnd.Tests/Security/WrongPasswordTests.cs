@@ -88,6 +88,35 @@ public class WrongPasswordTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task RestartsInPlace_OnlyWhenEtcdAcceptsPasswordInFile()
+    {
+        const string NextPassword = "next: secret";
+        await PrepareAsync(Options);
+        await Cluster.Etcd.EnableAuthAsync(User, CorrectPassword);
+        ConfigureEtcdLogin(User, CorrectPassword);
+        Node.Start();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        var postmaster = Node.FindPostmasterPid();
+
+        ConfigureEtcdLogin(User, NextPassword);
+        Assert.True(Node.Agent.Send(Signal.Hangup));
+        Assert.True(Node.Agent.Send(Signal.User2));
+        await Eventually.HoldsAsync("the agent refuses to restart", LongTimeout, () =>
+            Node.ReadLogTail(1000)
+                .Contains($"would not start (exit code 1): etcd3.username = '{User}'", StringComparison.Ordinal)
+        );
+
+        await Cluster.Etcd.ChangePasswordAsync(User, NextPassword);
+        Assert.True(Node.Agent.Send(Signal.User2));
+        await Eventually.HoldsAsync("the agent has started again", LongTimeout, () =>
+            Node.ReadLogTail(1000).Split(" starts: member ").Length == 3
+        );
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        Assert.Equal(postmaster, Node.FindPostmasterPid());
+        Assert.DoesNotContain("secret", Node.ReadLogTail(1000), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task LogsOnceAndRecoversOnReload_WhenSuperuserPasswordIsWrong()
     {
         const string ExpectedError =
