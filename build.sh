@@ -104,27 +104,33 @@ need_container_tools() {
   need runc runc
 }
 
+need_virtual_machine() {
+  need busybox-static busybox
+  need cpio cpio
+  need qemu-system-x86 qemu-system-x86_64
+}
+
+need_documentation_tools() {
+  need mkdocs mkdocs
+  need mkdocs-material /usr/share/doc/mkdocs-material/copyright
+}
+
 find_missing_packages() {
   need ca-certificates /etc/ssl/certs/ca-certificates.crt # for NuGet
+  # The terminator ";;&" continues with the next patterns, because most verbs need several groups of packages.
   case "$* " in
     *' --help '* | *' -h '*) ;;
-    'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'demo '*) need_linker && need_cluster ;;
-    'test --all '*) need_linker && need_cluster && need_test_tools && need_systemd_host ;;
-    'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;
-    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
-  esac
-  case "$* " in
-    *' --help '* | *' -h '*) ;;
+    'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
+    'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
+    'test --all '* | 'e2e '*) need_container_tools ;;&
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
-    'docs '* | 'test --all '*) need mkdocs mkdocs && need mkdocs-material /usr/share/doc/mkdocs-material/copyright ;;
-  esac
-  case "$* " in
-    *' --help '* | *' -h '*) ;;
-    'test --all '* | 'e2e '*) need_container_tools ;;
-    'soak watchdog '*) need busybox-static busybox && need cpio cpio && need qemu-system-x86 qemu-system-x86_64 ;;
+    'test --all '* | 'docs '*) need_documentation_tools ;;&
+    'test --all '*) need_systemd_host ;;
+    'soak watchdog '*) need_virtual_machine ;;
+    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
   esac
 }
 
