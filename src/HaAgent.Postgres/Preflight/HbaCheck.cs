@@ -1,6 +1,5 @@
 using System.Net;
 using HaAgent.Core.Formats;
-using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Preflight;
@@ -76,9 +75,7 @@ internal sealed class HbaCheck
         var path = Path.Combine(options.ConfigDirectory, hbaFile ?? "pg_hba.conf");
         if (hbaFile is not null || !IsDataDirectoryMissing(options))
         {
-            return File.Exists(path) && UnixFileSystem.IsReadable(path)
-                ? (path, File.ReadAllText(path).Replace("\\\n", " ", StringComparison.Ordinal).Split('\n'))
-                : null;
+            return TryReadLines(path) is { } fileLines ? (path, fileLines) : null;
         }
 
         if (lines is not null)
@@ -89,6 +86,22 @@ internal sealed class HbaCheck
         return WouldRunInitDb(options) && options.ConfigDirectory == options.DataDirectory
             ? ("bootstrap.pg_hba", InitDbRules.Concat(options.BootstrapHba))
             : null;
+    }
+
+    /// <summary>Returns the lines of a file with its continuation lines joined, or null if it cannot be read.</summary>
+    private static string[]? TryReadLines(string path)
+    {
+        try
+        {
+            // Devices and named pipes have no length, and reading one might never end.
+            return new FileInfo(path).Length == 0
+                ? null
+                : File.ReadAllText(path).Replace("\\\n", " ", StringComparison.Ordinal).Split('\n');
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return null;
+        }
     }
 
     private static bool IsDataDirectoryMissing(PostgresOptions options) =>
