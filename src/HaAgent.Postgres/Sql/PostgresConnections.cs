@@ -176,8 +176,13 @@ internal sealed class PostgresConnections(
                 var builder = CreateBuilder(address.Host, address.Port, user, address.Database!);
                 builder.Options = options;
 
-                // A rewind can use this connection for hours, and must notice the loss of the other host.
-                (builder.TcpKeepAlive, builder.TcpKeepAliveTime, builder.TcpKeepAliveInterval) = (true, 10, 2);
+                // A rewind can use this connection for hours, and must notice the loss of the other host. A Unix socket
+                // rejects these options.
+                if (address.Host is not ['/' or '@', ..])
+                {
+                    (builder.TcpKeepAlive, builder.TcpKeepAliveTime, builder.TcpKeepAliveInterval) = (true, 10, 2);
+                }
+
                 return Build(builder, user);
             })
             {
