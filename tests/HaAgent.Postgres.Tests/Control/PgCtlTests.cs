@@ -35,6 +35,7 @@ public class PgCtlTests
     }
 
     [Theory]
+    [Slow]
     [InlineData("echo refused >&2; exit 3", "exit code 3: refused")]
     [InlineData("sleep 600", "did not finish within")]
     public async Task ReloadsAndStopsDirectlyButDoesNotPromote_WhenWrapperFails(string script, string problem)
