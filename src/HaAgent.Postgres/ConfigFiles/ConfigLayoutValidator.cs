@@ -110,8 +110,7 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
             : $"postgresql.config_dir = '{directory}': does not exist and cannot be created, because {nearestExisting} is not writable for this user";
     }
 
-    private bool IsOutsideDataDirectory(string path) =>
-        !(path + "/").StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
+    private bool IsOutsideDataDirectory(string path) => !UnixFileSystem.IsWithin(path, options.DataDirectory);
 
     /// <summary>Resolves all symbolic links, even if the last components of the path do not exist yet.</summary>
     private static string ResolveLinks(string path) =>

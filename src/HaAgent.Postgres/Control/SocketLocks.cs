@@ -47,10 +47,7 @@ internal static class SocketLocks
         {
             // A symbolic link in the data directory may lead to a directory with the sockets of other servers.
             var target = UnixFileSystem.GetRealPath(directory) ?? directory;
-            if (
-                SocketDirectories.IsWithin(target, realPath)
-                || SocketDirectories.IsWithin(target, options.DataDirectory)
-            )
+            if (UnixFileSystem.IsWithin(target, realPath) || UnixFileSystem.IsWithin(target, options.DataDirectory))
             {
                 UnixFileSystem.CreatePrivateDirectories(directory);
                 RemoveFromDataDirectory(directory);

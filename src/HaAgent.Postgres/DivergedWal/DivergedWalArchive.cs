@@ -48,7 +48,7 @@ internal sealed partial class DivergedWalArchive(string root)
 
         // Fall back to the home directory. A directory below /run would be unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-        return UnixFileSystem.IsDirectoryWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
+        return UnixFileSystem.IsDirectoryWritable(home) && !UnixFileSystem.IsWithin(home, options.DataDirectory)
             ? new DivergedWalArchive(Path.Combine(home, "haagent-diverged-wal", memberDirectoryName))
             : null;
     }

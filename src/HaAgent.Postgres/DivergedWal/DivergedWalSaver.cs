@@ -224,7 +224,7 @@ internal sealed class DivergedWalSaver : IDisposable
         var resolved = UnixFileSystem.GetRealPath(UnixFileSystem.FindNearestExistingDirectory(path)) ?? path;
         string[] overwrittenByRewind = [_context.DataDirectory, WalDirectory];
         return overwrittenByRewind.Any(directory =>
-            DivergedWalOptions.IsWithin(resolved, UnixFileSystem.GetRealPath(directory) ?? directory)
+            UnixFileSystem.IsWithin(resolved, UnixFileSystem.GetRealPath(directory) ?? directory)
         );
     }
 

@@ -11,6 +11,12 @@ internal static unsafe class UnixFileSystem
     /// <summary>Whether this process can create files in the directory.</summary>
     public static bool IsDirectoryWritable(string directory) => Libc.access(directory, Libc.W_OK | Libc.X_OK) == 0;
 
+    /// <summary>
+    /// Whether <paramref name="path"/> is <paramref name="directory"/> or below it. Symbolic links are not resolved.
+    /// </summary>
+    public static bool IsWithin(string path, string directory) =>
+        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
+
     /// <summary>Returns the path if it is an existing directory, otherwise its nearest existing ancestor.</summary>
     public static string FindNearestExistingDirectory(string path)
     {

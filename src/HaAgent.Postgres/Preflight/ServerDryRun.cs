@@ -129,9 +129,9 @@ public static class ServerDryRun
         {
             // The agent creates the data directory, its parents, and the socket directories in it.
             var isCreatedByAgent =
-                SocketDirectories.IsWithin(dataDirectory, directory)
-                || SocketDirectories.IsWithin(directory, dataDirectory)
-                || SocketDirectories.IsWithin(directory, localOptions.DataDirectory);
+                UnixFileSystem.IsWithin(dataDirectory, directory)
+                || UnixFileSystem.IsWithin(directory, dataDirectory)
+                || UnixFileSystem.IsWithin(directory, localOptions.DataDirectory);
             if (!isCreatedByAgent)
             {
                 RequireDirectory(SocketSetting, directory);

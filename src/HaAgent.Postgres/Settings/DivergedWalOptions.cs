@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
+using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Settings;
 
@@ -60,12 +61,6 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             : options;
     }
 
-    /// <summary>
-    /// Whether <paramref name="path"/> is <paramref name="directory"/> or below it. Symbolic links are not resolved.
-    /// </summary>
-    public static bool IsWithin(string path, string directory) =>
-        (path + "/").StartsWith(directory + "/", StringComparison.Ordinal);
-
     private static string? ReadDirectory(JsonObject section, string dataDirectory)
     {
         if (section["dir"] is null)
@@ -79,7 +74,7 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
         }
 
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
-        return IsWithin(path, dataDirectory)
+        return UnixFileSystem.IsWithin(path, dataDirectory)
             ? throw CreateError(
                 section,
                 "dir",

@@ -56,10 +56,6 @@ internal static class SocketDirectories
             .Where(item => !item.StartsWith('@'))
             .Select(item => Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, dataDirectory)));
 
-    /// <summary>Returns whether an absolute path is <paramref name="directory"/> or lies below it.</summary>
-    public static bool IsWithin(string path, string directory) =>
-        $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
-
     /// <summary>Returns whether the path of a socket in this directory exceeds <see cref="MaxPathBytes"/>.</summary>
     public static bool IsTooLong(string directory, int port) =>
         Encoding.UTF8.GetByteCount($"{directory}/.s.PGSQL.{port}") > MaxPathBytes;
