@@ -53,7 +53,10 @@ internal static class OrphanedTools
         return killed;
     }
 
-    /// <summary>Like <see cref="KillAllAsync"/>, for the processes in which a variable holds the path.</summary>
+    /// <summary>
+    /// Like <see cref="KillAllAsync"/>, but kills the processes whose environment sets <paramref name="variable"/> to
+    /// the path of the data directory.
+    /// </summary>
     public static Task<IReadOnlyList<string>> KillMarkedAsync(
         string variable,
         string dataDirectory,
@@ -63,9 +66,9 @@ internal static class OrphanedTools
     private static List<(int Pid, string Name)> FindMarked(string variable, string dataDirectory) =>
         [
             .. from pid in ProcScan.EnumeratePids()
-            where ReadNullSeparated($"/proc/{pid}", "environ").Contains($"{variable}={dataDirectory}")
+            where ReadNullSeparated(pid, "environ").Contains($"{variable}={dataDirectory}")
             where DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
-            select (pid, Path.GetFileName(ReadNullSeparated($"/proc/{pid}", "cmdline").FirstOrDefault("?"))),
+            select (pid, Path.GetFileName(ReadNullSeparated(pid, "cmdline").FirstOrDefault("?"))),
         ];
 
     private static async Task<IReadOnlyList<string>> KillAsync(
@@ -122,12 +125,9 @@ internal static class OrphanedTools
     {
         var (dataDirectory, mark) = (options.DataDirectory, ReadMark(options));
         var found = new List<(int, string)>();
-        foreach (var procDirectory in Directory.EnumerateDirectories("/proc"))
+        foreach (var pid in ProcScan.EnumeratePids())
         {
-            if (
-                !int.TryParse(Path.GetFileName(procDirectory), out var pid)
-                || ReadNullSeparated(procDirectory, "cmdline") is not [var executable, .. var arguments]
-            )
+            if (ReadNullSeparated(pid, "cmdline") is not [var executable, .. var arguments])
             {
                 continue;
             }
@@ -136,7 +136,7 @@ internal static class OrphanedTools
                 ToolNames.Contains(Path.GetFileName(executable))
                 && arguments.Any(argument => RefersToDirectory(argument, dataDirectory))
                 && DirectoryMatch.SeesSameDirectory(pid, dataDirectory);
-            if (isPostgresTool || (mark is not null && ReadNullSeparated(procDirectory, "environ").Contains(mark)))
+            if (isPostgresTool || (mark is not null && ReadNullSeparated(pid, "environ").Contains(mark)))
             {
                 found.Add((pid, Path.GetFileName(executable)));
             }
@@ -148,21 +148,7 @@ internal static class OrphanedTools
     private static bool RefersToDirectory(string argument, string dataDirectory) =>
         argument == dataDirectory || argument.EndsWith('=' + dataDirectory, StringComparison.Ordinal);
 
-    private static string[] ReadNullSeparated(string procDirectory, string file)
-    {
-        try
-        {
-            return Encoding
-                .UTF8.GetString(File.ReadAllBytes(Path.Combine(procDirectory, file)))
-                .Split('\0', StringSplitOptions.RemoveEmptyEntries);
-        }
-        catch (IOException)
-        {
-            return []; // The process has exited.
-        }
-        catch (UnauthorizedAccessException)
-        {
-            return []; // The process belongs to another user, so the agent did not start it.
-        }
-    }
+    /// <summary>Returns an empty array if the process has exited or the file is not readable.</summary>
+    private static string[] ReadNullSeparated(int pid, string file) =>
+        Encoding.UTF8.GetString(ProcScan.ReadProcFile(pid, file)).Split('\0', StringSplitOptions.RemoveEmptyEntries);
 }

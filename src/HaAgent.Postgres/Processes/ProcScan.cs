@@ -288,7 +288,7 @@ internal static class ProcScan
     /// <summary>
     /// Returns the content of <c>/proc/PID/NAME</c>, or an empty array if the process has exited or access is denied.
     /// </summary>
-    private static byte[] ReadProcFile(int pid, string name)
+    public static byte[] ReadProcFile(int pid, string name)
     {
         try
         {
