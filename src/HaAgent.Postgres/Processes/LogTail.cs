@@ -17,13 +17,19 @@ internal sealed class LogTail
         _startOffset = startOffset;
     }
 
+    /// <summary>Calls <see cref="PrepareFile"/>, and records the current end of the file.</summary>
+    public static LogTail Begin(string path)
+    {
+        PrepareFile(path);
+        return new LogTail(path, new FileInfo(path).Length);
+    }
+
     /// <summary>
-    /// Records the current end of the file, first creating the file if it is missing. A symbolic link, a FIFO or
-    /// another user's file is replaced.
+    /// Creates a log file if it is missing. A symbolic link, a FIFO or another user's file is replaced.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The existing entry at the path cannot be removed.</exception>
-    public static LogTail Begin(string path)
+    public static void PrepareFile(string path)
     {
         if (!OwnedFile.IsOwnedRegularFile(path))
         {
@@ -31,7 +37,6 @@ internal sealed class LogTail
         }
 
         OwnedFile.EnsureExists(path);
-        return new LogTail(path, new FileInfo(path).Length);
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using HaAgent.Guard.Linux;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
@@ -32,12 +31,7 @@ internal sealed class CustomCommandRunner(ServerContext context)
     )
     {
         var path = SidecarFile.GetPath(context.Options, "command.log");
-        if (!OwnedFile.IsOwnedRegularFile(path))
-        {
-            File.Delete(path);
-        }
-
-        OwnedFile.EnsureExists(path);
+        LogTail.PrepareFile(path);
         using var file = new FileStream(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite);
         var command = new Command("/bin/sh", ["-c", Script, "sh", path, .. commandLine])
         {
