@@ -44,7 +44,7 @@ internal static class StartupDryRun
     )
     {
         var errors = new List<ConfigurationException>();
-        ImmutableArray<string> warnings = [];
+        var warnings = new List<string>();
         EtcdOptions? etcd = null;
         if (DcsSections.Find(local.Root) is var (name, _))
         {
@@ -81,11 +81,11 @@ internal static class StartupDryRun
             var clock = BoottimeTimeProvider.Instance;
             errors.AddRange(await ServerDryRun.CheckAsync(postgres, dynamic, clock, cancellationToken));
             var serverWarnings = await ServerDryRun.GetWarningsAsync(postgres, dynamic, clock, cancellationToken);
-            warnings = [.. serverWarnings.Distinct().Select(warning => "warning: " + warning)];
-            warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
+            warnings.AddRange(serverWarnings.Distinct());
+            warnings.AddRange(bootstrap.Warnings);
         }
 
-        warnings = warnings.AddRange(GetAgentWarnings(local.Root).Select(warning => "warning: " + warning));
+        warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =
         [
             .. errors
@@ -94,7 +94,10 @@ internal static class StartupDryRun
                 .Select(error => error.Message)
                 .Distinct(),
         ];
-        return new(problems, warnings) { Etcd = isEtcdValid ? etcd : null };
+        return new(problems, [.. warnings.Select(warning => "warning: " + warning)])
+        {
+            Etcd = isEtcdValid ? etcd : null,
+        };
     }
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)
