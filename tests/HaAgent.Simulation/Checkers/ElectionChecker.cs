@@ -156,7 +156,8 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
             return false;
         }
 
-        if (IsMissingFromFailsafeKey(node))
+        // A leader in failsafe mode contacts only the members in /failsafe, so no other member may take over.
+        if (cluster.IsFailsafe && cluster.IsListedInFailsafeKey(node) == false)
         {
             return false;
         }
@@ -168,18 +169,6 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
 
         var sync = SyncKeyValue.Parse(stored.Value);
         return sync.Quorum > 0 || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
-    }
-
-    /// <summary>A leader in failsafe mode needs no promise from such a node, so the node must not take over.</summary>
-    private bool IsMissingFromFailsafeKey(SimNode node)
-    {
-        if (!cluster.IsFailsafe || cluster.Etcd.Find(SimCluster.Prefix + "failsafe") is not { } stored)
-        {
-            return false;
-        }
-
-        using var list = JsonDocument.Parse(stored.Value);
-        return !list.RootElement.TryGetProperty(node.Name, out _);
     }
 
     /// <summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -40,7 +39,9 @@ internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExempt
         var host = agent.Process.Host;
         var assumed = host.ToSimulationTime(until - new Instant(host.Boottime));
         _failsafeUntil[host] = cluster.World.Time.Now + assumed;
-        foreach (var node in cluster.Nodes.Where(node => node.Host != host && IsListed(node)))
+        foreach (
+            var node in cluster.Nodes.Where(node => node.Host != host && cluster.IsListedInFailsafeKey(node) == true)
+        )
         {
             if (node.PromiseFile.RemainingTime + ClockDriftTolerance < assumed)
             {
@@ -54,16 +55,5 @@ internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExempt
                 );
             }
         }
-    }
-
-    private bool IsListed(SimNode node)
-    {
-        if (cluster.Etcd.Find(SimCluster.Prefix + "failsafe") is not { } stored)
-        {
-            return false;
-        }
-
-        using var list = JsonDocument.Parse(stored.Value);
-        return list.RootElement.TryGetProperty(node.Name, out _);
     }
 }

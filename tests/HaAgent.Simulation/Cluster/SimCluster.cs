@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Requests;
@@ -137,6 +138,18 @@ internal sealed class SimCluster
 
     /// <summary>True if there has been no leader yet, or if the <c>/initialize</c> key is missing or empty.</summary>
     public bool IsBootstrapping => Etcd.Find(Prefix + "initialize") is null or { Value: "" } || !_hasHadLeader;
+
+    /// <summary>Returns whether <c>/failsafe</c> lists the node, or null if that key does not exist.</summary>
+    public bool? IsListedInFailsafeKey(SimNode node)
+    {
+        if (Etcd.Find(Prefix + "failsafe") is not { } stored)
+        {
+            return null;
+        }
+
+        using var list = JsonDocument.Parse(stored.Value);
+        return list.RootElement.TryGetProperty(node.Name, out _);
+    }
 
     public SimNode? Find(string name) => _byName.GetValueOrDefault(name);
 
