@@ -48,8 +48,7 @@ public class InPlaceRestartTests : ClusterTestBase
         Assert.Equal(before, (leader.FindPostmasterPid(), (await Cluster.ReadLeaderKeyAsync()).CreateRevision));
     }
 
-    private static int CountStarts(TestNode node) =>
-        File.ReadLines(node.LogFile).Count(line => line.Contains(" starts: member ", StringComparison.Ordinal));
+    private static int CountStarts(TestNode node) => CountLogLines(node, " starts: member ");
 
     private static async Task SignalAndWaitForLogAsync(TestNode node, string message)
     {

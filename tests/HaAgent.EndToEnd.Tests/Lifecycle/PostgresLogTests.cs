@@ -22,9 +22,9 @@ public class PostgresLogTests : ClusterTestBase
         Assert.Equal(postmaster, node.FindPostmasterPid());
         Assert.Equal(0, await node.StopAsync(LongTimeout));
 
-        Assert.Equal(1, CountLines(node, "LOG:  database system is ready to accept connections"));
-        Assert.Equal(1, CountLines(node, "LOG:  without an agent"));
-        Assert.Equal(1, CountLines(node, "LOG:  database system is shut down"));
+        Assert.Equal(1, CountLogLines(node, "LOG:  database system is ready to accept connections"));
+        Assert.Equal(1, CountLogLines(node, "LOG:  without an agent"));
+        Assert.Equal(1, CountLogLines(node, "LOG:  database system is shut down"));
     }
 
     [Fact]
@@ -55,8 +55,5 @@ public class PostgresLogTests : ClusterTestBase
     }
 
     private static Task<TimeSpan> WaitForLineAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"the output contains \"{text}\"", LongTimeout, () => CountLines(node, text) > 0);
-
-    private static int CountLines(TestNode node, string text) =>
-        File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
+        Eventually.HoldsAsync($"the output contains \"{text}\"", LongTimeout, () => CountLogLines(node, text) > 0);
 }

@@ -47,17 +47,7 @@ public class DivergedPrimaryTests : ClusterTestBase
     [Fact]
     public async Task RewindsFromIdleLeader_WhenTransactionsAreReadOnlyByDefault()
     {
-        var oldPrimary = await StartAsync(
-            new ClusterOptions
-            {
-                Nodes = 2,
-                LoopWaitSeconds = 1,
-                UseWitness = false,
-            }
-        );
-        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
-        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
-        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost ()");
+        var (oldPrimary, successor) = await FailOverAndDivergeAsync();
         await successor.QueryAsync("ALTER SYSTEM SET default_transaction_read_only = on");
         await successor.QueryAsync("SELECT pg_reload_conf()");
 
@@ -75,17 +65,7 @@ public class DivergedPrimaryTests : ClusterTestBase
     [Fact]
     public async Task RewindsRunningStandby_WhenPgHbaHasNoLocalReplicationLine()
     {
-        var oldPrimary = await StartAsync(
-            new ClusterOptions
-            {
-                Nodes = 2,
-                LoopWaitSeconds = 1,
-                UseWitness = false,
-            }
-        );
-        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
-        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
-        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost ()");
+        var (oldPrimary, _) = await FailOverAndDivergeAsync();
         string[] hba = ["local all all trust", "host all all 127.0.0.1/32 scram-sha-256"];
         var section = new JsonObject { ["pg_hba"] = new JsonArray(hba[0], hba[1]) };
         oldPrimary.WriteConfiguration(
@@ -106,6 +86,23 @@ public class DivergedPrimaryTests : ClusterTestBase
 
         Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
         Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
+    }
+
+    /// <summary>Leaves the former primary stopped, with a table <c>lost</c> that its successor lacks.</summary>
+    private async Task<(TestNode OldPrimary, TestNode Successor)> FailOverAndDivergeAsync()
+    {
+        var oldPrimary = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+            }
+        );
+        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
+        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
+        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost ()");
+        return (oldPrimary, successor);
     }
 
     private async Task<TestNode> DivergeAndAssertRewoundAsync(ClusterOptions options)

@@ -116,6 +116,10 @@ public abstract class ClusterTestBase : IAsyncLifetime
             .Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal))
             .Split(' ')[^1];
 
+    /// <summary>Counts the matching lines of the agent's output, which includes PostgreSQL's log.</summary>
+    protected static int CountLogLines(TestNode node, string text) =>
+        File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
+
     /// <summary>Asserts that exactly the named nodes accept writes.</summary>
     protected async Task AssertWritableAsync(params string[] names) =>
         Assert.Equal(names, await Cluster.GetWritableNodesAsync());

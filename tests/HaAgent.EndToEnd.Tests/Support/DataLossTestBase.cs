@@ -58,9 +58,6 @@ public abstract class DataLossTestBase : ClusterTestBase
             CultureInfo.InvariantCulture
         );
 
-    protected static int CountLogLines(TestNode node, string text) =>
-        File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
-
     protected static void AssertLogged(string text, params IEnumerable<TestNode> anyOf) =>
         Assert.True(anyOf.Any(node => CountLogLines(node, text) > 0), $"No log line contains \"{text}\".");
 
