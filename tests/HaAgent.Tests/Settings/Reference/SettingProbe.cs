@@ -127,7 +127,6 @@ internal sealed class SettingProbe : IDisposable
                 .SelectMany(field =>
                     FlattenMember(path, field.Name.TrimStart('<').Split('>')[0], field.GetValue(value))
                 ),
-            Lazy<string> => [],
             _ => [$"{path}={value}"],
         };
 }

@@ -29,8 +29,8 @@ public sealed partial class SettingsReferenceTests : IDisposable
         .. "false disabled auto warn fatal localhost".Split(' '),
         // Options that the agent passes to a method, and parameters that it reads or sets.
         .. "datadir role connstring parameters_ archive_mode listen_addresses cluster_name".Split(' '),
-        // Parts of messages and file names.
-        .. "lone sockets".Split(' '),
+        // A part of a message.
+        "lone",
     ];
 
     private readonly SettingProbe _probe = new();
