@@ -134,8 +134,8 @@ internal static class ElectionRules
             : null;
 
     /// <summary>
-    /// Polls the members that last responded as a primary. The age of a response is no evidence that the server has
-    /// stopped.
+    /// Polls each member again whose last response showed a primary. Otherwise that response would expire, and this
+    /// node would acquire the lock while that primary is still running.
     /// </summary>
     private static Decision? PollReportedPrimaries(NodeView view)
     {

@@ -29,7 +29,10 @@ internal sealed class ArchiveRecovery(ServerContext context)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time for the operator's <c>pg_promote()</c> or <c>pg_ctl promote</c> to see its success.</summary>
+    /// <summary>
+    /// The delay between the operator's promotion and the shutdown. It lets <c>pg_promote()</c> or
+    /// <c>pg_ctl promote</c> report success first.
+    /// </summary>
     private static readonly TimeSpan PromotionGrace = TimeSpan.FromSeconds(1);
 
     /// <summary>The beginnings of PostgreSQL's messages about where and why the recovery stopped.</summary>
@@ -140,7 +143,10 @@ internal sealed class ArchiveRecovery(ServerContext context)
         }
     }
 
-    /// <summary>A hot standby reports "ready" too, so the control file must confirm the promotion.</summary>
+    /// <summary>Returns the postmaster's PID if the recovery has ended, or null.</summary>
+    /// <remarks>
+    /// <c>postmaster.pid</c> also shows "ready" for a hot standby, so the control file is checked as well.
+    /// </remarks>
     private int? FindPromotedPostmaster() =>
         PostmasterPidFile.TryRead(context.DataDirectory) is { Status: PostmasterStatus.Ready, Pid: var pid }
         && PgControlFile.Read(context.DataDirectory).State == ControlState.InProduction

@@ -26,7 +26,9 @@ internal sealed partial class PgCtl(
     /// <summary>Identifies the processes of a request to promote or stop, even if they leave its group.</summary>
     private const string MarkerVariable = "HAAGENT_CONTROLS";
 
-    /// <summary>Commits may be waiting for a reload of <c>synchronous_standby_names</c>.</summary>
+    /// <summary>
+    /// This timeout is short, because commits may be waiting for a change of <c>synchronous_standby_names</c>.
+    /// </summary>
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 

@@ -13,7 +13,9 @@ namespace HaAgent.Postgres.Processes;
 /// </remarks>
 internal static class BoundedProcess
 {
-    /// <summary>A process that has left the group may keep the output streams open.</summary>
+    /// <summary>
+    /// How long to wait for the end of the output. A child that has left the process group may never close it.
+    /// </summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromMilliseconds(100);
 
     public static string? FindTimeoutProgram() => SystemPrograms.Find("timeout");

@@ -21,7 +21,8 @@ internal sealed class FailoverBenchmark(
     {
         await MeasureInTurnAsync([.. cases.Where(c => !c.WaitsForTimeout)]);
 
-        // With short timing, the work of many other clusters would noticeably delay a promotion.
+        // The cases with the default timing run together. Those with the shortest timing run separately for each kind
+        // of outage, because the CPU load of other clusters would noticeably lengthen their short write gaps.
         var groups = cases.Where(c => c.WaitsForTimeout).GroupBy(c => c.UsesShortestTiming ? c.Outage : (Outage?)null);
         foreach (var group in groups)
         {
