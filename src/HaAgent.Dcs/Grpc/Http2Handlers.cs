@@ -1,11 +1,10 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>Creates the HTTP handlers and TLS options for connections to etcd.</summary>
+/// <summary>Creates the HTTP handlers for connections to etcd.</summary>
 internal static class Http2Handlers
 {
     /// <summary>Creates a handler that uses no proxy and follows no redirects.</summary>
@@ -92,43 +91,5 @@ internal static class Http2Handlers
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
-    }
-
-    /// <summary>
-    /// Creates TLS options that verify the server's certificate and present the client certificate, if there is one.
-    /// </summary>
-    /// <param name="caCertificates">The only CAs to trust; null to use the system's trust store.</param>
-    public static SslClientAuthenticationOptions CreateTlsOptions(
-        X509Certificate2Collection? caCertificates,
-        X509Certificate2? clientCertificate,
-        X509Certificate2Collection? clientIntermediates
-    )
-    {
-        var options = new SslClientAuthenticationOptions
-        {
-            CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        };
-        if (clientCertificate is not null)
-        {
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(
-                clientCertificate,
-                clientIntermediates,
-                offline: true
-            );
-        }
-
-        if (caCertificates is not null)
-        {
-            options.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-                DisableCertificateDownloads = true,
-            };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(caCertificates);
-            options.CertificateChainPolicy.ExtraStore.AddRange(caCertificates);
-        }
-
-        return options;
     }
 }

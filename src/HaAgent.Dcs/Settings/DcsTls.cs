@@ -1,17 +1,53 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace HaAgent.Dcs.Etcd.Options;
+namespace HaAgent.Dcs.Settings;
 
-/// <summary>Loads the PEM files that the etcd section of the configuration refers to.</summary>
-internal static class EtcdCertificates
+/// <summary>Creates the TLS options for connections to the DCS from the PEM files in its section.</summary>
+internal static class DcsTls
 {
     private const long MaxBytes = 16 << 20;
 
     /// <summary>
+    /// Creates TLS options that verify the server's certificate and present the client certificate, if there is one.
+    /// If <c>cacert</c> is not set, the system's trust store is used.
+    /// </summary>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">A file is unreadable or malformed.</exception>
+    public static SslClientAuthenticationOptions CreateOptions(DcsSection settings)
+    {
+        var options = new SslClientAuthenticationOptions
+        {
+            CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+        };
+        if (LoadCaCertificates(settings, "cacert") is { } caCertificates)
+        {
+            options.CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+                DisableCertificateDownloads = true,
+            };
+            options.CertificateChainPolicy.CustomTrustStore.AddRange(caCertificates);
+            options.CertificateChainPolicy.ExtraStore.AddRange(caCertificates);
+        }
+
+        if (LoadClientCertificate(settings) is { } clientCertificate)
+        {
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(
+                clientCertificate,
+                LoadClientChain(settings),
+                offline: true
+            );
+        }
+
+        return options;
+    }
+
+    /// <summary>
     /// Loads the trusted CA certificates. Returns null if the setting <paramref name="name"/> is not set.
     /// </summary>
-    public static X509Certificate2Collection? LoadCaCertificates(EtcdOptionsReader settings, string name)
+    private static X509Certificate2Collection? LoadCaCertificates(DcsSection settings, string name)
     {
         if (settings.GetText(name) is not { } path)
         {
@@ -28,7 +64,7 @@ internal static class EtcdCertificates
     /// Loads the client certificate with its private key, which is in the <c>key</c> file or else in the <c>cert</c>
     /// file. Returns null if <c>cert</c> is not set.
     /// </summary>
-    public static X509Certificate2? LoadClientCertificate(EtcdOptionsReader settings)
+    private static X509Certificate2? LoadClientCertificate(DcsSection settings)
     {
         if (settings.GetText("cert") is not { } path)
         {
@@ -58,7 +94,7 @@ internal static class EtcdCertificates
     /// Loads the intermediate certificates that follow the client certificate in the <c>cert</c> file. Returns null if
     /// <c>cert</c> is not set.
     /// </summary>
-    public static X509Certificate2Collection? LoadClientChain(EtcdOptionsReader settings)
+    private static X509Certificate2Collection? LoadClientChain(DcsSection settings)
     {
         if (settings.GetText("cert") is not { } path)
         {
@@ -74,7 +110,7 @@ internal static class EtcdCertificates
         return all;
     }
 
-    private static X509Certificate2Collection LoadCertificates(EtcdOptionsReader settings, string name, string path)
+    private static X509Certificate2Collection LoadCertificates(DcsSection settings, string name, string path)
     {
         var certificates = new X509Certificate2Collection();
         try
@@ -89,7 +125,7 @@ internal static class EtcdCertificates
         return certificates;
     }
 
-    private static string ReadText(EtcdOptionsReader settings, string name, string path)
+    private static string ReadText(DcsSection settings, string name, string path)
     {
         try
         {

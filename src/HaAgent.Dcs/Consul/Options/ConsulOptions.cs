@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Net.Security;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Consul.Options;
+
+/// <summary>
+/// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in Consul. See
+/// docs/consul.md.
+/// </summary>
+/// <remarks>
+/// A reload applies <see cref="Token"/>, <see cref="Datacenter"/>, <see cref="Consistency"/> and
+/// <see cref="Service"/>. The other settings take effect at the next start.
+/// </remarks>
+public sealed record ConsulOptions
+{
+    /// <summary>The name of the configuration section.</summary>
+    public const string SectionName = "consul";
+
+    /// <summary>The URL of the Consul agent's HTTP API, such as <c>http://127.0.0.1:8500/</c>.</summary>
+    public required Uri Address { get; init; }
+
+    /// <summary>The cluster name.</summary>
+    public required string Scope { get; init; }
+
+    /// <summary>The names of the keys. In Consul, a path does not have the leading slash that they have here.</summary>
+    public required DcsKeys Keys { get; init; }
+
+    /// <summary>This member's name; empty for <c>haagentctl</c>.</summary>
+    public required NodeName Self { get; init; }
+
+    /// <summary>The datacenter that holds the keys; null for the datacenter of the Consul agent.</summary>
+    public string? Datacenter { get; init; }
+
+    /// <summary>The consistency mode of the reads that do not decide leadership.</summary>
+    public ConsulConsistency Consistency { get; init; }
+
+    /// <summary>The IDs of the Consul health checks in <c>consul.checks</c>.</summary>
+    public ImmutableArray<string> Checks { get; init; } = [];
+
+    /// <summary>The settings of the service registration; null if <c>register_service</c> is off.</summary>
+    public ConsulServiceOptions? Service { get; init; }
+
+    /// <summary>The ACL token; null to use the Consul agent's default token.</summary>
+    internal ConsulToken? Token { get; init; }
+
+    /// <summary>The TLS settings; null for plaintext connections.</summary>
+    internal SslClientAuthenticationOptions? Tls { get; init; }
+
+    /// <summary>Reads the <c>consul</c> section.</summary>
+    /// <param name="section">The content of the section.</param>
+    /// <param name="scope">The cluster name.</param>
+    /// <param name="namespace">The key prefix; null or empty means <c>service</c>.</param>
+    /// <param name="memberName">This member's name; empty for <c>haagentctl</c>.</param>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// A setting is malformed, contradicts another one, or refers to an unusable file.
+    /// </exception>
+    public static ConsulOptions Read(JsonObject section, string scope, string? @namespace, string memberName) =>
+        new ConsulOptionsReader(section).Read(
+            scope,
+            new DcsKeys(string.IsNullOrEmpty(@namespace) ? "service" : @namespace, scope),
+            new NodeName(memberName)
+        );
+
+    /// <summary>Returns these options with the reloadable settings of <paramref name="reloaded"/>.</summary>
+    public ConsulOptions WithReloaded(ConsulOptions reloaded) =>
+        this with
+        {
+            Token = reloaded.Token,
+            Datacenter = reloaded.Datacenter,
+            Consistency = reloaded.Consistency,
+            Service = reloaded.Service,
+        };
+}
