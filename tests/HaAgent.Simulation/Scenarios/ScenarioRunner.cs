@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Core.Settings;
 using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
@@ -119,8 +120,24 @@ internal sealed partial class ScenarioRunner
         {
             WaitUntil("the cluster is healthy", StartupTimeout, () => Monitor.Convergence.FindProblem());
             RunFor(TimeSpan.FromSeconds(_plan.LoopWait));
+            WaitUntil("/sync lists the standbys", StartupTimeout, FindMissingSynchronousStandbys);
             _decisions.Clear(); // The decisions made during startup are not part of the scenario.
         }
+    }
+
+    /// <summary>Returns how many standbys are missing from <c>/sync</c>, or null if none is.</summary>
+    /// <remarks>A busy checkpointer can keep streaming standbys out of <c>/sync</c> for half a minute.</remarks>
+    private string? FindMissingSynchronousStandbys()
+    {
+        var expected = _plan.SyncMode switch
+        {
+            "on" => Math.Min(_plan.SyncNodeCount, _plan.ServerCount - 1),
+            "quorum" => _plan.ServerCount - 1,
+            _ => 0,
+        };
+        var stored = Cluster.Etcd.Find(SimCluster.Prefix + "sync");
+        var listed = stored is null ? 0 : SyncKeyValue.Parse(stored.Value).Standbys.Length;
+        return listed >= expected ? null : $"/sync lists {listed} of {expected} standbys";
     }
 
     private static ClusterPlan ApplyOption(ClusterPlan plan, string option) =>
