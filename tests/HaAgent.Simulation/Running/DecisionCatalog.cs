@@ -26,7 +26,6 @@ internal static class DecisionCatalog
         ),
         .. Kinds<Decision.StartScheduledSwitchover>(RequestScheduleDue),
         .. Kinds<Decision.CancelJob>(JobCanceledForElection, PrePromoteCanceled),
-        .. Kinds<Decision.ClearFailoverRequest>(RequestAlreadyAttempted),
         .. Kinds<Decision.CreateInitializeKey>(AcquiringInitializeKey),
         .. Kinds<Decision.ResolveScheduledRestart>(ScheduledRestartDue, ScheduledRestartDropped),
         .. Kinds<Decision.Exit>(ShutdownComplete),
@@ -151,6 +150,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.ReleaseLock>(CrashHandoverConfirmed),
         .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
         .. Kinds<Decision.ClearFailoverRequest>(
+            RequestAlreadyAttempted,
             RequestNamesOtherLeader,
             RequestNamesSelf,
             RequestHasNoHealthyCandidate,
