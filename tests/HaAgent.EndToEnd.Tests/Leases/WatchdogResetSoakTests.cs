@@ -117,7 +117,10 @@ public class WatchdogResetSoakTests
 
     private async Task<NpgsqlConnection?> ConnectAsync()
     {
-        var connection = new NpgsqlConnection($"Host=127.0.0.1;Port={_port};Username=postgres;Pooling=false");
+        // Npgsql's query for the server's types is too slow on an emulated CPU.
+        var connection = new NpgsqlConnection(
+            $"Host=127.0.0.1;Port={_port};Username=postgres;Pooling=false;Server Compatibility Mode=NoTypeLoading"
+        );
         await connection.OpenAsync();
         return connection;
     }

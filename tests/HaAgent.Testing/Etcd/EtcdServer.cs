@@ -53,6 +53,8 @@ public sealed class EtcdServer : IAsyncDisposable
             "zap",
             "--log-level",
             "warn",
+            "--bcrypt-cost",
+            "4", // the minimum; with the default, a login on a busy machine can take longer than a request's timeout
         ];
         if (setup.EnableV2Api)
         {
