@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using HaAgent.Linux;
+using HaAgent.Runtime;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 
@@ -9,14 +9,18 @@ namespace HaAgent;
 /// Runs the agent in the .NET generic host, which handles startup, shutdown and the related systemd notifications.
 /// </summary>
 /// <remarks>The HA loop runs on its own thread and does not depend on the host.</remarks>
-internal sealed class AgentProcessService(AgentComposition agent, IHostApplicationLifetime lifetime) : BackgroundService
+internal sealed class AgentProcessService(
+    AgentComposition agent,
+    OperatorSignals signals,
+    IHostApplicationLifetime lifetime
+) : BackgroundService
 {
     private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Builds the host and runs the agent until it exits.</summary>
     /// <returns>The exit code of the process.</returns>
     /// <exception cref="Core.Settings.ConfigurationException">The operator must correct the configuration.</exception>
-    public static async Task<int> RunAsync(AgentComposition agent, ILoggerFactory log)
+    public static async Task<int> RunAsync(AgentComposition agent, OperatorSignals signals, ILoggerFactory log)
     {
         // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
         var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
@@ -32,6 +36,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         // Register the existing instance. The container does not dispose an instance that it did not create, so the
         // caller still controls when the agent is disposed.
         builder.Services.AddSingleton(agent);
+        builder.Services.AddSingleton(signals);
         builder.Services.AddSingleton<AgentProcessService>();
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentProcessService>());
         using var host = builder.Build();
@@ -78,16 +83,23 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
     {
         // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
         using var stop = lifetime.ApplicationStopping.Register(agent.Stop);
-        using var reload = RegisterSignalHandler(PosixSignal.SIGHUP, agent.Reload);
-        using var restart = RegisterSignalHandler((PosixSignal)Libc.SIGUSR2, agent.RestartInPlace);
-        using var interrupt = RegisterSignalHandler(PosixSignal.SIGINT, lifetime.StopApplication);
-        return await agent.RunAsync();
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt);
+        signals.Reload.SetHandler(agent.Reload);
+        signals.RestartInPlace.SetHandler(agent.RestartInPlace);
+        try
+        {
+            return await agent.RunAsync();
+        }
+        finally
+        {
+            signals.Reload.SetHandler(null);
+            signals.RestartInPlace.SetHandler(null);
+        }
     }
 
-    private static PosixSignalRegistration RegisterSignalHandler(PosixSignal signal, Action handler) =>
-        PosixSignalRegistration.Create(signal, context =>
-        {
-            context.Cancel = true; // Suppress the default action, which terminates the process.
-            handler();
-        });
+    private void OnInterrupt(PosixSignalContext context)
+    {
+        context.Cancel = true; // Suppress the default action, which terminates the process.
+        lifetime.StopApplication();
+    }
 }

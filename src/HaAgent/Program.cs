@@ -110,6 +110,7 @@ internal static class Program
     /// <summary>Runs the agent until it exits. <see cref="AgentComposition"/> describes its components.</summary>
     private static async Task<int> RunAgentAsync(AgentArguments arguments)
     {
+        using var signals = new OperatorSignals();
         InheritedChildren.ReapInBackground();
         var (options, notices) = await LoadOptionsAsync(arguments);
         using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
@@ -123,7 +124,7 @@ internal static class Program
             int exitCode;
             await using (var agent = await AgentComposition.OpenAsync(options, log))
             {
-                exitCode = await AgentProcessService.RunAsync(agent, log);
+                exitCode = await AgentProcessService.RunAsync(agent, signals, log);
             }
 
             if (exitCode == ExitCodes.ConfigurationError)

@@ -9,6 +9,33 @@ namespace HaAgent.EndToEnd.Tests.Settings;
 public class ReloadSignalTests : ClusterTestBase
 {
     [Fact]
+    public async Task KeepsRunning_WhenSignalsArriveDuringStartup()
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var node = Cluster["a"];
+
+        // The agent asks postgres for its version early during startup. The first such call sends the signals.
+        var wrapper = Path.Combine(node.RootDirectory, "wrapper");
+        var postgres = ShellText.Quote(Path.Combine(node.Configuration.BinDirectory, "postgres"));
+        var script = $"""
+            #!/bin/sh
+            if mkdir "$0.signaled" 2>/dev/null; then kill -HUP $PPID; kill -USR2 $PPID; fi
+            exec {postgres} "$@"
+            """;
+        await File.WriteAllTextAsync(wrapper, script, TestContext.Current.CancellationToken);
+        File.SetUnixFileMode(wrapper, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        ServiceUser.TakeOwnership(wrapper);
+        var section = new JsonObject { ["bin_name"] = new JsonObject { ["postgres"] = wrapper } };
+        node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["postgresql"] = section } });
+        node.Start();
+
+        await Eventually.HoldsAsync("the agent acts on SIGUSR2", LongTimeout, () =>
+            node.ReadAgentLog().Any(line => line.Contains("restart the agent in place", StringComparison.Ordinal))
+        );
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+    }
+
+    [Fact]
     public async Task Reloads_WhenRequestQueueIsFull()
     {
         var options = new ClusterOptions
