@@ -54,6 +54,7 @@ need_cluster() {
   need etcd-server etcd
   need etcd-client etcdctl
   need haproxy haproxy
+  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg # for the download of Consul
 }
 
 need_test_tools() {
@@ -80,7 +81,6 @@ need_packaging_tools() {
 
 need_systemd_host() {
   need debootstrap debootstrap
-  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
   need systemd-container systemd-nspawn
 }
 
@@ -96,7 +96,6 @@ need_container_tools() {
   need aardvark-dns /usr/lib/podman/aardvark-dns
   need buildah buildah
   need debootstrap debootstrap
-  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
   need iptables iptables
   need netavark /usr/lib/podman/netavark
   need podman podman

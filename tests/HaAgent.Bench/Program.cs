@@ -3,7 +3,7 @@ using HaAgent.Bench;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Footprint;
-using HaAgent.Testing.Cluster;
+using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 // Runs one benchmark that compares HaAgent with Patroni. The report is printed and also saved in artifacts/.
@@ -21,7 +21,7 @@ if (options.BinDirectory is { } binDirectory)
 
 return await ConsoleRunner.RunAsync(async cancellationToken =>
 {
-    var repository = AgentBinaries.RepositoryDirectory
+    var repository = Checkout.RootDirectory
         ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
     var haAgent = await MeasuredAgent.FindHaAgentAsync();
     var patroni = options.SkipPatroni ? null : await MeasuredAgent.FindPatroniAsync().WaitAsync(cancellationToken);

@@ -4,7 +4,7 @@ using HaAgent.Build.Processes;
 namespace HaAgent.Build.Servers;
 
 /// <summary>
-/// Unpacks packages of Debian unstable or experimental without installing them. This does not require root. All state
+/// Unpacks packages of another Debian suite without installing them. This does not require root. All state
 /// of apt is kept in the temporary directory of the scope.
 /// </summary>
 internal sealed class DebianArchive(ProcessScope scope, CancellationToken cancellation)

@@ -1,6 +1,7 @@
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
+using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Verbs;
 
@@ -19,6 +20,7 @@ internal static class CoverageReport
     {
         var report = Path.Join(Paths.Artifacts, "coverage");
         Paths.DeleteDirectory(report);
+        await ConsulDownload.EnsureAsync(cancellation);
         await using var dotnet = new DotNet();
         await dotnet.RunAsync(["tool", "restore"], cancellation);
         await dotnet.CompileAsync(["build", Paths.Solution], cancellation);

@@ -98,6 +98,11 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
             throw new BuildException($"--repeat must be at least 1, but it is {selection.Repetitions}.");
         }
 
+        if (suites.Any(suite => suite.Project == Suites.Dcs.Project || suite.Project == Suites.EndToEnd.Project))
+        {
+            await ConsulDownload.EnsureAsync(cancellation);
+        }
+
         foreach (var suite in suites)
         {
             await DotNet.BuildAsync($"tests/{suite.Project}", cancellation);

@@ -72,7 +72,11 @@ internal sealed class TierVerbs
     private void AddBuildSteps()
     {
         Add("format-check", after: [], () => Lint.CheckAsync(_cancellation));
-        Add("build", after: [], () => DotNet.BuildAsync(Paths.Solution, _cancellation));
+        Add("build", after: [], async () =>
+        {
+            await ConsulDownload.EnsureAsync(_cancellation);
+            await DotNet.BuildAsync(Paths.Solution, _cancellation);
+        });
     }
 
     private void AddTests(string name, string[] after, params IEnumerable<TestSuite> suites) =>

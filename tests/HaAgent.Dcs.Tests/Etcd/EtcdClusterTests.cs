@@ -229,7 +229,8 @@ public sealed class EtcdClusterTests : IAsyncLifetime
 
     private static JsonObject SectionWithoutDiscovery() => new() { ["use_proxies"] = true };
 
-    private async Task<int> FindLeaderIndexAsync() => _etcd.Members.ToList().IndexOf(await _etcd.GetLeaderAsync());
+    private async Task<int> FindLeaderIndexAsync() =>
+        _etcd.Members.ToList().IndexOf((EtcdServer)await _etcd.GetLeaderAsync());
 
     /// <summary>Returns all endpoints, starting with the given member.</summary>
     private string HostsStartingWith(int member) =>

@@ -62,7 +62,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
 
     private Task WaitUntilLeaderKeyHasLeaseAsync() =>
         Eventually.HoldsAsync("a primary holds the leader key with a lease", RecoveryTimeout, async () =>
-            await Cluster.ReadDcsKeyAsync("leader") is { Lease: not 0 } key
+            await Cluster.ReadDcsKeyAsync("leader") is { Lease: not null } key
             && await Cluster[key.Value].IsWritableAsync()
         );
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
@@ -88,7 +88,7 @@ public class StalePositionElectionTests : ClusterTestBase
     }
 
     /// <summary>Writes a row, so that the LSN of the leader changes, and waits until the leader publishes it.</summary>
-    private async Task<EtcdTestValue> WaitForNextStatusAsync(TestNode leader)
+    private async Task<DcsTestValue> WaitForNextStatusAsync(TestNode leader)
     {
         var before = await Cluster.ReadDcsKeyAsync("status");
         await leader.QueryAsync("CREATE TABLE IF NOT EXISTS tick (at timestamptz); INSERT INTO tick VALUES (now())");

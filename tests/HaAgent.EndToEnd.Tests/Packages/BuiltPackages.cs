@@ -1,4 +1,4 @@
-using HaAgent.Testing.Cluster;
+using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
@@ -25,7 +25,7 @@ internal static class BuiltPackages
     /// <summary>Returns the only file that matches a wildcard pattern.</summary>
     public static string Find(string pattern) => Assert.Single(System.IO.Directory.GetFiles(Directory, pattern));
 
-    public static string GetRepositoryPath(string path) => Path.Join(AgentBinaries.RepositoryDirectory, path);
+    public static string GetRepositoryPath(string path) => Path.Join(Checkout.RootDirectory, path);
 
     /// <summary>Runs a bash script that must succeed, and returns its trimmed output.</summary>
     /// <param name="arguments">The values of <c>$1</c>, <c>$2</c> and so on.</param>

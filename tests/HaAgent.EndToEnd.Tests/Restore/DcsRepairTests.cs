@@ -53,7 +53,7 @@ public class DcsRepairTests : DataLossTestBase
         await Eventually.HoldsAsync($"the DCS has {keys} again", ShortTimeout, async () =>
             await ReadKeysAsync() == keys
         );
-        Assert.NotEqual(0, (await Cluster.ReadLeaderKeyAsync()).Lease);
+        Assert.NotNull((await Cluster.ReadLeaderKeyAsync()).Lease);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         Assert.All(Cluster.Nodes, node => Assert.Equal(1, CountLogLines(node, RollbackMessage)));
     }

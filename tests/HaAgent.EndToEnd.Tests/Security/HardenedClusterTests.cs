@@ -141,5 +141,5 @@ public class HardenedClusterTests : ClusterTestBase
         );
 
     private static string ReadRepositoryFile(string path) =>
-        File.ReadAllText(Path.Combine(AgentBinaries.RepositoryDirectory!, path));
+        File.ReadAllText(Path.Combine(Checkout.RootDirectory!, path));
 }

@@ -52,11 +52,6 @@ public static class AgentBinaries
     public static string Demo => DemoFile.Value;
 
     /// <summary>
-    /// The nearest ancestor of the running executable's directory that contains <c>HaAgent.sln</c>, or null.
-    /// </summary>
-    public static string? RepositoryDirectory { get; } = FindRepository();
-
-    /// <summary>
     /// Returns the files that an executable needs. A managed executable needs its whole directory. A native one needs
     /// only itself and, in the case of the agent, the lease guard's executable.
     /// </summary>
@@ -77,7 +72,7 @@ public static class AgentBinaries
 
     private static string FindBuildOutput(string project, string name)
     {
-        var repository = RepositoryDirectory
+        var repository = Checkout.RootDirectory
             ?? throw new InvalidOperationException("Outside of a checkout, set HAAGENT_BIN and HAAGENTCTL_BIN.");
 
         // Take the configuration and the framework from this process's own directory, which is
@@ -156,22 +151,5 @@ public static class AgentBinaries
         using var test = Process.Start(command[0], command[1..]);
         test.WaitForExit();
         return test.ExitCode == 0;
-    }
-
-    private static string? FindRepository()
-    {
-        for (
-            var directory = AppContext.BaseDirectory;
-            directory is not null;
-            directory = Path.GetDirectoryName(directory)
-        )
-        {
-            if (File.Exists(Path.Combine(directory, "HaAgent.sln")))
-            {
-                return directory;
-            }
-        }
-
-        return null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;
 using Npgsql;
@@ -311,7 +312,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Reads a key of this cluster from etcd. Returns null if the key does not exist.</summary>
     /// <param name="key">The key without the cluster's prefix, such as <c>leader</c> or <c>members/a</c>.</param>
-    public Task<EtcdTestValue?> ReadDcsKeyAsync(string key) => Etcd.ReadAsync($"/service/{Scope}/{key}");
+    public Task<DcsTestValue?> ReadDcsKeyAsync(string key) => Etcd.ReadAsync($"/service/{Scope}/{key}");
 
     /// <summary>
     /// Waits until every running agent has completed <paramref name="count"/> more HA cycles. The DCS must be
@@ -360,7 +361,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Reads the leader key.</summary>
     /// <exception cref="InvalidOperationException">The key does not exist.</exception>
-    public async Task<EtcdTestValue> ReadLeaderKeyAsync() =>
+    public async Task<DcsTestValue> ReadLeaderKeyAsync() =>
         await ReadDcsKeyAsync("leader") ?? throw new InvalidOperationException("The leader key does not exist.");
 
     /// <summary>

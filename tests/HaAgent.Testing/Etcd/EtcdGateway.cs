@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Testing.Etcd;
 
@@ -24,7 +25,7 @@ internal sealed class EtcdGateway : IDisposable
 
     /// <summary>Reads keys and values linearizably.</summary>
     /// <param name="end">The exclusive end of the key range, or null to read only <paramref name="key"/>.</param>
-    public async Task<IReadOnlyList<KeyValuePair<string, EtcdTestValue>>> RangeAsync(
+    public async Task<IReadOnlyList<KeyValuePair<string, DcsTestValue>>> RangeAsync(
         EtcdServer member,
         string key,
         string? end = null
@@ -47,12 +48,12 @@ internal sealed class EtcdGateway : IDisposable
     /// <summary>
     /// Returns the remaining TTL in whole seconds, or a negative value if the lease no longer exists.
     /// </summary>
-    public async Task<TimeSpan> GetRemainingTtlAsync(EtcdServer member, long lease) =>
+    public async Task<TimeSpan> GetRemainingTtlAsync(EtcdServer member, string? lease) =>
         TimeSpan.FromSeconds(
             ParseNumber(await PostAsync(member, "/v3/lease/timetolive", BuildLeaseRequest(lease)), "TTL")
         );
 
-    public Task RevokeLeaseAsync(EtcdServer member, long lease) =>
+    public Task RevokeLeaseAsync(EtcdServer member, string? lease) =>
         PostAsync(member, "/v3/lease/revoke", BuildLeaseRequest(lease));
 
     public async Task<bool> IsLeaderAsync(EtcdServer member)
@@ -113,22 +114,21 @@ internal sealed class EtcdGateway : IDisposable
     /// <summary>
     /// Parses one entry of a range response. The gateway omits empty fields and writes 64-bit numbers as strings.
     /// </summary>
-    private static KeyValuePair<string, EtcdTestValue> ParseKeyValue(JsonObject kv) =>
+    private static KeyValuePair<string, DcsTestValue> ParseKeyValue(JsonObject kv) =>
         new(
             DecodeText(kv, "key"),
-            new EtcdTestValue(
+            new DcsTestValue(
                 DecodeText(kv, "value"),
                 ParseNumber(kv, "create_revision"),
                 ParseNumber(kv, "mod_revision"),
-                ParseNumber(kv, "lease")
+                (string?)kv["lease"]
             )
         );
 
     private static string DecodeText(JsonObject document, string field) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((string?)document[field] ?? ""));
 
-    private static JsonObject BuildLeaseRequest(long lease) =>
-        new() { ["ID"] = lease.ToString(CultureInfo.InvariantCulture) };
+    private static JsonObject BuildLeaseRequest(string? lease) => new() { ["ID"] = lease ?? "0" };
 
     private static string ToBase64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
@@ -163,8 +163,3 @@ internal sealed class EtcdGateway : IDisposable
         return JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsObject();
     }
 }
-
-/// <summary>The value and the metadata of an etcd key.</summary>
-/// <param name="ModRevision">The revision of etcd at which the key was last written.</param>
-/// <param name="Lease">The id of the lease to which the key is attached, or 0 if there is none.</param>
-public sealed record EtcdTestValue(string Value, long CreateRevision, long ModRevision, long Lease);

@@ -1,36 +1,34 @@
 using System.Globalization;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>One etcd member that a test can kill, suspend and restart.</summary>
-public sealed class EtcdServer : IAsyncDisposable
+public sealed class EtcdServer : DcsServer
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-
     private readonly List<string> _arguments;
-    private readonly string _directory;
     private readonly string _metricsUrl;
-    private readonly int[] _ports;
-    private ChildProcess? _process;
 
     internal EtcdServer(EtcdSetup setup, string name, string directory, EtcdPorts ports, string peers)
+        : base(
+            name,
+            directory,
+            setup.Certificates is null ? "http" : "https",
+            setup.Address,
+            [ports.Client, ports.Peer, ports.Metrics]
+        )
     {
-        var scheme = setup.Certificates is null ? "http" : "https";
-        Name = name;
-        _directory = directory;
-        _ports = [ports.Client, ports.Peer, ports.Metrics];
-        ClientUrl = EtcdServers.BuildUrl(scheme, setup.Address, ports.Client);
-        Endpoint = ClientUrl[(scheme.Length + 3)..];
-        _metricsUrl = EtcdServers.BuildUrl("http", setup.Address, ports.Metrics);
-        var peerUrl = EtcdServers.BuildUrl("http", setup.Address, ports.Peer);
+        PeerPort = ports.Peer;
+        _metricsUrl = BuildUrl("http", setup.Address, ports.Metrics);
+        var peerUrl = BuildUrl("http", setup.Address, ports.Peer);
         var electionTimeoutMs = (int)setup.ElectionTimeout.TotalMilliseconds;
         _arguments =
         [
             "--name",
             name,
             "--data-dir",
-            Path.Combine(directory, "data"),
+            DataDirectory,
             "--listen-client-urls",
             ClientUrl,
             "--advertise-client-urls",
@@ -80,70 +78,8 @@ public sealed class EtcdServer : IAsyncDisposable
         }
     }
 
-    public string Name { get; }
-
-    public int ClientPort => _ports[0];
-
     /// <summary>The port for communication between the members.</summary>
-    public int PeerPort => _ports[1];
-
-    /// <summary>The client URL, such as <c>http://127.0.0.1:2379</c>.</summary>
-    public string ClientUrl { get; }
-
-    /// <summary>The client address as <c>host:port</c>. An IPv6 address is in brackets.</summary>
-    public string Endpoint { get; }
-
-    public bool IsRunning => _process is { HasExited: false };
-
-    /// <summary>Whether the member is running and not suspended.</summary>
-    public bool IsResponsive => IsRunning && !IsFrozen;
-
-    private bool IsFrozen { get; set; }
-
-    private string LogFile => _directory + ".log";
-
-    /// <summary>Starts or restarts the member with its existing data. Does not wait for a Raft leader.</summary>
-    public void Start()
-    {
-        IsFrozen = false;
-        _process = ChildProcess.Start(
-            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments)
-            {
-                LogFile = LogFile,
-                WorkingDirectory = _directory,
-            }
-        );
-    }
-
-    /// <summary>
-    /// Waits until the member's health check reports that the cluster has a leader and accepts writes.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">
-    /// The member has exited. The message contains its last output.
-    /// </exception>
-    public async Task WaitUntilHealthyAsync()
-    {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
-        {
-            Timeout = TimeSpan.FromSeconds(5),
-        };
-        await Eventually.HoldsAsync(
-            $"etcd member {Name} has a leader and accepts writes (log: {LogFile})",
-            StartTimeout,
-            async () =>
-            {
-                if (_process is not { HasExited: false } process)
-                {
-                    throw new InvalidOperationException(
-                        $"etcd member {Name} has exited:\n{_process?.ReadOutputTail()}"
-                    );
-                }
-
-                using var response = await http.GetAsync(new Uri(_metricsUrl + "/health"));
-                return response.IsSuccessStatusCode;
-            }
-        );
-    }
+    public int PeerPort { get; }
 
     /// <summary>Returns the member's Prometheus metrics. This request does not affect the gRPC counters.</summary>
     public async Task<string> GetMetricsAsync()
@@ -152,43 +88,11 @@ public sealed class EtcdServer : IAsyncDisposable
         return await http.GetStringAsync(new Uri(_metricsUrl + "/metrics"));
     }
 
-    /// <summary>
-    /// Sends SIGTERM and waits until the member has exited. A Raft leader first transfers its leadership.
-    /// </summary>
-    public async Task StopAsync()
-    {
-        if (_process is { } process && process.Send(Signal.Terminate))
-        {
-            await process.WaitForExitAsync(StartTimeout);
-        }
-
-        await KillAsync();
-    }
-
-    /// <summary>Sends SIGKILL and waits until the member has exited.</summary>
-    public async Task KillAsync()
-    {
-        if (_process is { } process)
-        {
-            _process = null;
-            await process.DisposeAsync();
-        }
-    }
-
-    /// <summary>
-    /// Kills the member and deletes its data. The next start creates an empty member with the same name.
-    /// </summary>
-    public async Task WipeAsync()
-    {
-        await KillAsync();
-        Directory.Delete(Path.Combine(_directory, "data"), recursive: true);
-    }
-
     /// <summary>Kills the member and replaces its data with a snapshot. The member is not restarted.</summary>
     internal async Task RestoreAsync(string snapshotFile)
     {
         // Restoring to another directory first keeps the outage short.
-        var (data, restored) = (Path.Combine(_directory, "data"), Path.Combine(_directory, "restored"));
+        var restored = Path.Combine(WorkingDirectory, "restored");
         string[] identity = ["--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls"];
         var options = identity.SelectMany(option => _arguments.Skip(_arguments.IndexOf(option)).Take(2));
 
@@ -202,36 +106,22 @@ public sealed class EtcdServer : IAsyncDisposable
         );
         result.EnsureSuccess();
         await WipeAsync();
-        Directory.Move(restored, data);
-    }
-
-    /// <summary>Sends SIGSTOP. The kernel still accepts connections, but the member does not respond.</summary>
-    public void Freeze()
-    {
-        RunningProcess.Freeze();
-        IsFrozen = true;
+        Directory.Move(restored, DataDirectory);
     }
 
     /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
-    /// <summary>Sends SIGCONT.</summary>
-    public void Thaw()
-    {
-        RunningProcess.Thaw();
-        IsFrozen = false;
-    }
+    protected override ChildProcessSpec BuildProcessSpec() =>
+        new(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingDirectory = WorkingDirectory };
 
-    public async ValueTask DisposeAsync()
+    protected override async Task<bool> IsHealthyAsync()
     {
-        await KillAsync();
-        Array.ForEach(_ports, Ports.Release);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.Timeout = TimeSpan.FromSeconds(5);
+        using var response = await http.GetAsync(new Uri(_metricsUrl + "/health"));
+        return response.IsSuccessStatusCode;
     }
-
-    private ChildProcess RunningProcess =>
-        _process is { HasExited: false } process
-            ? process
-            : throw new InvalidOperationException($"etcd member {Name} is not running.");
 
     private static string FormatNumber(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

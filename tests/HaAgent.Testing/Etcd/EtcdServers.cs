@@ -1,7 +1,10 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing.Dcs;
+
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>A real etcd cluster of one or three members, on free ports.</summary>
-public sealed class EtcdServers : IAsyncDisposable
+public sealed class EtcdServers : DcsServers
 {
     private readonly EtcdGateway _gateway = new();
     private readonly TempDirectory? _ownedDirectory;
@@ -12,10 +15,9 @@ public sealed class EtcdServers : IAsyncDisposable
         _ownedDirectory = ownedDirectory;
     }
 
-    public IReadOnlyList<EtcdServer> Members { get; }
+    public override IReadOnlyList<EtcdServer> Members { get; }
 
-    /// <summary>The <c>host:port</c> of every member.</summary>
-    public IReadOnlyList<string> Endpoints => [.. Members.Select(member => member.Endpoint)];
+    public override string ProductName => "etcd";
 
     /// <summary>The endpoints separated by commas, as the <c>etcd3.hosts</c> setting expects them.</summary>
     public string Hosts => string.Join(',', Endpoints);
@@ -39,24 +41,14 @@ public sealed class EtcdServers : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts every member that is not running, with its existing data.</summary>
-    public void StartAll()
-    {
-        foreach (var member in Members.Where(member => !member.IsRunning))
+    public override JsonObject BuildAgentSection(string nodeName) =>
+        new()
         {
-            member.Start();
-        }
-    }
-
-    /// <summary>Waits until every running member reports that the cluster has a leader.</summary>
-    public Task WaitUntilHealthyAsync() =>
-        Task.WhenAll(Members.Where(member => member.IsRunning).Select(member => member.WaitUntilHealthyAsync()));
-
-    /// <summary>Simulates a DCS outage by killing all members. <see cref="StartAll"/> ends the outage.</summary>
-    public Task KillAllAsync() => Task.WhenAll(Members.Select(member => member.KillAsync()));
+            ["etcd3"] = new JsonObject { ["hosts"] = new JsonArray([.. Endpoints.Select(host => (JsonNode)host)]) },
+        };
 
     /// <summary>Saves all keys and leases with <c>etcdctl snapshot save</c>.</summary>
-    public async Task SaveSnapshotAsync(string file)
+    public override async Task SaveSnapshotAsync(string file)
     {
         await EtcdCtl.RunAsync(GetResponsiveMember().Endpoint, "snapshot", "save", file);
         ServiceUser.TakeOwnership(file);
@@ -67,23 +59,14 @@ public sealed class EtcdServers : IAsyncDisposable
     /// The revision returns to that of the snapshot, the cluster id stays the same, and each lease restarts with its
     /// full TTL.
     /// </remarks>
-    public async Task RestoreSnapshotAsync(string file)
+    public override async Task RestoreSnapshotAsync(string file)
     {
         await Task.WhenAll(Members.Select(member => member.RestoreAsync(file)));
         StartAll();
         await WaitUntilHealthyAsync();
     }
 
-    /// <summary>Restarts all members without data, on the same ports, and waits until they have a leader.</summary>
-    public async Task WipeAsync()
-    {
-        await Task.WhenAll(Members.Select(member => member.WipeAsync()));
-        StartAll();
-        await WaitUntilHealthyAsync();
-    }
-
-    /// <summary>Returns the member that is the Raft leader.</summary>
-    public async Task<EtcdServer> GetLeaderAsync()
+    public override async Task<DcsServer> GetLeaderAsync()
     {
         foreach (var member in Members.Where(member => member.IsResponsive))
         {
@@ -96,22 +79,18 @@ public sealed class EtcdServers : IAsyncDisposable
         throw new InvalidOperationException("No etcd member is the Raft leader.");
     }
 
-    /// <summary>Reads a key linearizably. Returns null if the key does not exist.</summary>
-    public async Task<EtcdTestValue?> ReadAsync(string key) =>
+    public override async Task<DcsTestValue?> ReadAsync(string key) =>
         await _gateway.RangeAsync(GetResponsiveMember(), key) is [var found] ? found.Value : null;
 
-    /// <summary>Reads every key that starts with <paramref name="prefix"/>.</summary>
-    public async Task<IReadOnlyDictionary<string, EtcdTestValue>> ReadAllAsync(string prefix)
+    public override async Task<IReadOnlyDictionary<string, DcsTestValue>> ReadAllAsync(string prefix)
     {
         var end = prefix[..^1] + (char)(prefix[^1] + 1); // the first key after the prefix range
         return (await _gateway.RangeAsync(GetResponsiveMember(), prefix, end)).ToDictionary();
     }
 
-    /// <summary>Writes a key without a lease, as <c>etcdctl put</c> does.</summary>
-    public Task WriteAsync(string key, string value) => _gateway.WriteAsync(GetResponsiveMember(), key, value);
+    public override Task WriteAsync(string key, string value) => _gateway.WriteAsync(GetResponsiveMember(), key, value);
 
-    /// <summary>Returns the revision of etcd, which increases with every change to any key.</summary>
-    public Task<long> GetRevisionAsync() => _gateway.GetRevisionAsync(GetResponsiveMember());
+    public override Task<long> GetRevisionAsync() => _gateway.GetRevisionAsync(GetResponsiveMember());
 
     /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
     public Task EnableAuthAsync(string user, string password) =>
@@ -128,29 +107,13 @@ public sealed class EtcdServers : IAsyncDisposable
     public Task ChangePasswordAsync(string user, string password) =>
         _gateway.ChangePasswordAsync(GetResponsiveMember(), user, password);
 
-    /// <summary>
-    /// Returns the remaining TTL of a key's lease in whole seconds, or a negative value if the lease no longer exists.
-    /// </summary>
-    public Task<TimeSpan> GetRemainingTtlAsync(EtcdTestValue value) =>
+    public override Task<TimeSpan> GetRemainingTtlAsync(DcsTestValue value) =>
         _gateway.GetRemainingTtlAsync(GetResponsiveMember(), value.Lease);
 
-    /// <summary>Revokes the lease of a key, which deletes every key that is attached to that lease.</summary>
-    public Task RevokeLeaseAsync(EtcdTestValue value) => _gateway.RevokeLeaseAsync(GetResponsiveMember(), value.Lease);
+    public override Task RevokeLeaseAsync(DcsTestValue value) =>
+        _gateway.RevokeLeaseAsync(GetResponsiveMember(), value.Lease);
 
-    /// <summary>Waits until the lease of a key is renewed, that is, until its remaining TTL increases.</summary>
-    public async Task WaitForRenewalAsync(EtcdTestValue value, TimeSpan timeout)
-    {
-        var lowest = TimeSpan.MaxValue;
-        await Eventually.HoldsAsync($"the lease of '{value.Value}' is renewed", timeout, async () =>
-        {
-            var remaining = await GetRemainingTtlAsync(value);
-            var isRenewed = remaining > lowest;
-            lowest = remaining < lowest ? remaining : lowest;
-            return isRenewed;
-        });
-    }
-
-    public async ValueTask DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         foreach (var member in Members)
         {
@@ -173,7 +136,7 @@ public sealed class EtcdServers : IAsyncDisposable
             .ToArray();
         var peers = string.Join(
             ',',
-            names.Zip(ports, (name, port) => $"{name}={BuildUrl("http", setup.Address, port.Peer)}")
+            names.Zip(ports, (name, port) => $"{name}={DcsServer.BuildUrl("http", setup.Address, port.Peer)}")
         );
         return new EtcdServers(
             [
@@ -184,7 +147,4 @@ public sealed class EtcdServers : IAsyncDisposable
             ownedDirectory
         );
     }
-
-    internal static string BuildUrl(string scheme, string address, int port) =>
-        new UriBuilder(scheme, address, port).Uri.GetLeftPart(UriPartial.Authority);
 }

@@ -1,4 +1,3 @@
-using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Patroni;
@@ -42,7 +41,7 @@ public sealed record PatroniInstallation(string Agent, string Ctl)
 
     private static async Task<string> UnpackAsync()
     {
-        var repository = AgentBinaries.RepositoryDirectory
+        var repository = Checkout.RootDirectory
             ?? throw new PatroniUnavailableException("Patroni can be unpacked only in a checkout of the repository.");
         var directory = TempDirectory.Create("patroni");
         AppDomain.CurrentDomain.ProcessExit += (_, _) => directory.Dispose();

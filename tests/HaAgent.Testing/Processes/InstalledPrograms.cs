@@ -6,6 +6,10 @@ public static class InstalledPrograms
 {
     public static string BusyBox => Find("busybox", package: "busybox-static");
 
+    /// <summary>The Consul on the <c>PATH</c>, or else the one that <c>build.sh</c> has downloaded.</summary>
+    public static string Consul =>
+        Find("consul", package: "consul", Path.Join(Checkout.RootDirectory, "artifacts/consul"));
+
     public static string Dnsmasq => Find("dnsmasq", package: "dnsmasq-base");
 
     public static string Etcd => Find("etcd", package: "etcd-server");
@@ -31,8 +35,8 @@ public static class InstalledPrograms
     public static string Wrk => Find("wrk", package: "wrk");
 
     // Debian omits the sbin directories from the PATH of an ordinary user.
-    private static string Find(string program, string package) =>
-        $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin"
+    private static string Find(string program, string package, string lastDirectory = "") =>
+        $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin:{lastDirectory}"
             .Split(':', StringSplitOptions.RemoveEmptyEntries)
             .Select(directory => Path.GetFullPath(Path.Join(directory, program)))
             .FirstOrDefault(File.Exists)

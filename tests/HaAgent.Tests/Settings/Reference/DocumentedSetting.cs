@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using HaAgent.Testing.Cluster;
+using HaAgent.Testing;
 
 namespace HaAgent.Tests.Settings.Reference;
 
@@ -32,7 +32,7 @@ internal sealed partial record DocumentedSetting(
     };
 
     public static string Page { get; } =
-        File.ReadAllText(System.IO.Path.Join(AgentBinaries.RepositoryDirectory, "docs/settings.md"));
+        File.ReadAllText(System.IO.Path.Join(Checkout.RootDirectory, "docs/settings.md"));
 
     public static IReadOnlyList<DocumentedSetting> All { get; } =
     [

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Configuration.Local;
-using HaAgent.Testing.Cluster;
+using HaAgent.Testing;
 using HaAgent.Tests.Setup;
 
 namespace HaAgent.Tests.Settings.Reference;
@@ -46,7 +46,7 @@ public sealed partial class SettingsReferenceTests : IDisposable
         var keys =
             from directory in ReaderDirectories
             from file in Directory.GetFiles(
-                Path.Join(AgentBinaries.RepositoryDirectory, directory),
+                Path.Join(Checkout.RootDirectory, directory),
                 "*.cs",
                 SearchOption.AllDirectories
             )
