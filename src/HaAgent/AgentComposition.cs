@@ -6,8 +6,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Core.Threading;
-using HaAgent.Dcs.Etcd;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Postgres;
@@ -59,7 +58,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     // The adapters through which the HA loop observes and acts.
     private readonly LocalPostgresServer _postgres;
-    private readonly EtcdDcs _dcs;
+    private readonly IAgentDcs _dcs;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly AlarmThread _alarms = new();
@@ -236,7 +235,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
         _peers.ApplyOptions(reloaded.Ctl);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
-        await _dcs.ReloadCredentialsAsync(reloaded.Etcd, _shutdown.Token);
+        await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
     }
 
     void ISettingsListener.OnReloadFinished() => Status.OnReloadFinished();
@@ -306,20 +305,14 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     private TimeSpan GetTtlInForce() => (_publishedStatus.Latest?.Settings ?? _settings.Current).Ttl;
 
-    private EtcdDcs StartDcsClient()
+    private IAgentDcs StartDcsClient()
     {
         var current = _settings.Current;
 
-        // A primary that was left with a short lease cannot wait long for an unreachable etcd member.
+        // A primary that was left with a short lease cannot wait long for an unreachable DCS server.
         var retryTimeout = (current.ShortTiming ?? current.Timing).RetryTimeout;
-        var timing = new EtcdTiming(current.Ttl, current.LoopWait, retryTimeout);
-        return EtcdDcs.Start(
-            _options.Etcd,
-            timing,
-            Clock,
-            new Random(_random.Next()),
-            _log.CreateLogger("HaAgent.Dcs")
-        );
+        var timing = new Timing(current.Ttl, current.LoopWait, retryTimeout);
+        return _options.Dcs.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
     }
 
     private RestService CreateRestService()
@@ -362,8 +355,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         var context = new StartupContext(Status, Clock, _logger);
         var hasPredecessor = _guard.InheritedDeadline is not null || await _postgres.WasStartedByAgentAsync();
-        var etcdV2Check = new EtcdV2Check(_dcs, _options.Etcd, hasPredecessor, context);
-        return new ClusterJoinCheck(_dcs, etcdV2Check, _postgres, nameCheck, _rest, context);
+        var backendCheck = new JoinCheckRunner(_dcs, hasPredecessor, context);
+        return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context);
     }
 
     private HaLoop CreateLoop(NodeRecordFile nodeRecord)

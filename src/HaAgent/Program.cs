@@ -1,8 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Etcd;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Guard;
 using HaAgent.Logging;
 using HaAgent.Postgres.Preflight;
@@ -81,7 +80,7 @@ internal static class Program
         {
             var arguments = AgentArguments.Parse(args, out var error) ?? throw new ConfigurationException(error);
             var (options, _) = await LoadOptionsAsync(arguments);
-            await CheckDcsAccessAsync(options.Etcd, new SettingsSource(options, NullLogger.Instance).Current);
+            await CheckDcsAccessAsync(options.Dcs, new SettingsSource(options, NullLogger.Instance).Current);
             return 0;
         }
         catch (ConfigurationException e)
@@ -92,15 +91,15 @@ internal static class Program
     }
 
     /// <summary>
-    /// The running agent keeps its old credentials and certificates while etcd rejects those in the files. A new agent
-    /// has only the files, and could then not renew the lease.
+    /// The running agent keeps its old credentials and certificates while the DCS rejects those in the files. A new
+    /// agent has only the files, and could then not renew the lease.
     /// </summary>
-    /// <exception cref="ConfigurationException">etcd refuses the access, or does not respond.</exception>
-    private static async Task CheckDcsAccessAsync(EtcdOptions options, HaSettings settings)
+    /// <exception cref="ConfigurationException">The DCS refuses the access, or does not respond.</exception>
+    private static async Task CheckDcsAccessAsync(IDcsBackend backend, HaSettings settings)
     {
-        var timing = new EtcdTiming(settings.Ttl, settings.LoopWait, DcsCheckTimeout);
+        var timing = new Timing(settings.Ttl, settings.LoopWait, DcsCheckTimeout);
         var clock = BoottimeTimeProvider.Instance;
-        await using var dcs = EtcdDcs.Start(options, timing, clock, new Random(), NullLogger.Instance);
+        await using var dcs = backend.Start(timing, clock, new Random(), NullLogger.Instance);
         if (await dcs.FindAccessProblemAsync(DcsCheckTimeout, CancellationToken.None) is { } problem)
         {
             throw new ConfigurationException(problem);

@@ -95,9 +95,28 @@ internal sealed class Given
         WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Role != PostgresRole.Primary)] });
 
     public Given WithLeader(string leader) =>
-        WithCluster(c => c with { Leader = new(new(leader), new(10), 77, 10) }).WithStoppedPrimaries(except: leader);
+        WithCluster(c =>
+                c with
+                {
+                    Leader = new(new(leader), new(10), LeaseId.FromNumber(77), new(10)),
+                    VanishedLock = null,
+                }
+            )
+            .WithStoppedPrimaries(except: leader);
 
-    public Given WithoutLeader() => WithCluster(c => c with { Leader = null }).WithStoppedPrimaries(except: "");
+    /// <summary>Removes the leader key as a release does.</summary>
+    public Given WithoutLeader() => WithVanishedLock(LockEndCause.Released);
+
+    /// <summary>Removes the leader key, and sets the cause that the DCS backend reports.</summary>
+    public Given WithVanishedLock(LockEndCause cause, bool isLeaseAlive = false) =>
+        WithCluster(c =>
+                c with
+                {
+                    Leader = null,
+                    VanishedLock = c.Leader is { } key ? new(key, cause, isLeaseAlive) : c.VanishedLock,
+                }
+            )
+            .WithStoppedPrimaries(except: "");
 
     /// <summary>Adds a response with the default LSN for every other member that has none yet.</summary>
     public Given WithAllPeersPolled()
@@ -331,8 +350,8 @@ internal sealed class Given
     public Given WithUnreachablePeer(string peer, PeerFailure failure = PeerFailure.TimedOut) =>
         WithPeer(peer, new PeerResponse.Unreachable(failure));
 
-    public Given WithLeaderLost(bool? byExpiry = true, bool early = false, string leader = "a") =>
-        WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
+    public Given WithLeaderLost(LockEndCause cause = LockEndCause.Expired, bool early = false, string leader = "a") =>
+        WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), cause, early) }));
 
     public Given WithJob(JobSpec spec, PermissionKind? permission = null) =>
         With(view => view with { Job = new(1, spec, view.At, "", permission, false) });
@@ -356,7 +375,7 @@ internal sealed class Given
                 CreateMember("c", PostgresRole.Replica),
             ],
             Status = ClusterStatus.Empty with { Optime = DefaultLsn },
-            Leader = new(new("a"), new(10), 77, 10),
+            Leader = new(new("a"), new(10), LeaseId.FromNumber(77), new(10)),
         };
         var directory = new DataDirectory.Initialized(
             SystemId,

@@ -63,7 +63,7 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.LastWalChange), value);
     }
-    public long LeaseId
+    public LeaseId LeaseId
     {
         set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.LeaseId), value);
     }

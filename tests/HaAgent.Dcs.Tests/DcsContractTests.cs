@@ -56,7 +56,7 @@ public abstract class DcsContractTests
             Assert.True(held.SentAt >= before);
             Assert.True(held.SentAt <= Instant.Now(Clock));
             Assert.InRange(held.GuaranteedFor, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
-            Assert.NotEqual(0, held.LeaseId);
+            Assert.NotEqual(LeaseId.None, held.LeaseId);
         });
 
     [Fact]
@@ -153,7 +153,7 @@ public abstract class DcsContractTests
             Assert.Equal(WriteOutcome.Written, await b.WriteMemberAsync(MemberJson, Deadline, Cancellation));
             var members = (await ReadFreshAsync(a)).Members;
             Assert.Equal(["a", "b"], members.Select(member => member.Name.Value));
-            Assert.All(members, member => Assert.NotEqual(0, member.LeaseId));
+            Assert.All(members, member => Assert.NotEqual(LeaseId.None, member.LeaseId));
             Assert.All(members, member => Assert.Equal(PostgresState.Running, member.State));
         });
 
@@ -207,7 +207,7 @@ public abstract class DcsContractTests
             var version = (await ReadFreshAsync(a)).Sync.Version;
             Assert.Equal(
                 WriteOutcome.Conflict,
-                await a.DeleteAsync(DcsRecord.Sync, new(version.Value + 1), Deadline, Cancellation)
+                await a.DeleteAsync(DcsRecord.Sync, new(version.ToNumber() + 1), Deadline, Cancellation)
             );
             Assert.Equal(WriteOutcome.Written, await a.DeleteAsync(DcsRecord.Sync, version, Deadline, Cancellation));
             Assert.False((await ReadFreshAsync(a)).Sync.IsActive);

@@ -5,12 +5,6 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>The opaque version of a DCS key, for compare-and-set. Zero means that the key is absent.</summary>
-public readonly record struct DcsVersion(long Value)
-{
-    public static readonly DcsVersion Absent;
-}
-
 /// <summary>A consistent snapshot of all DCS keys of this cluster.</summary>
 public sealed record ClusterState
 {
@@ -33,6 +27,12 @@ public sealed record ClusterState
 
     /// <summary>The leader key; null if the key is absent or holds an empty name.</summary>
     public LeaderKey? Leader { get; init; }
+
+    /// <summary>
+    /// Why the last leader key disappeared. Null while there is a leader, if the backend has not seen one, and in the
+    /// result of a read that bypasses the cache.
+    /// </summary>
+    public VanishedLock? VanishedLock { get; init; }
 
     /// <summary>All members, sorted by name in ordinal order.</summary>
     public ImmutableArray<Member> Members { get; init; } = [];
@@ -72,8 +72,8 @@ public sealed record ClusterState
     public DcsMark Mark { get; init; }
 
     /// <summary>
-    /// A number that changes when the DCS client detects that the DCS was replaced, for example because the Raft term
-    /// decreased. Values are comparable only within one process.
+    /// A number that changes when the DCS client detects that the DCS was restored or replaced, for example because
+    /// etcd's Raft term decreased. Values are comparable only within one process.
     /// </summary>
     public long Epoch { get; init; }
 
@@ -171,12 +171,12 @@ public sealed record ClusterState
 
 /// <summary>The leader key in the DCS.</summary>
 /// <param name="LeaseId">
-/// The lease that the key is attached to; 0 if there is none, for example if the key was written by hand.
+/// The lease that the key is attached to; none if, for example, the key was written by hand.
 /// </param>
-/// <param name="CreateRevision">
-/// The revision that created the key. It changes only if the key is deleted and created again.
+/// <param name="FirstVersion">
+/// The version with which the key was created. It changes only if the key is deleted and created again.
 /// </param>
-public sealed record LeaderKey(NodeName Name, DcsVersion Version, long LeaseId, long CreateRevision);
+public sealed record LeaderKey(NodeName Name, DcsVersion Version, LeaseId LeaseId, DcsVersion FirstVersion);
 
 /// <summary>The dynamic configuration exactly as stored.</summary>
 public sealed record ConfigDocument(string Json, DcsVersion Version)

@@ -52,7 +52,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         var isConfigOlder =
             current.Config is { } config
             && config.Json != previous.Config?.Json
-            && config.Version.Value < previous.ConfigVersion.Value;
+            && config.Version.IsOlderThan(previous.ConfigVersion);
         return Create(current, at, evidence) with
         {
             StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
@@ -111,19 +111,19 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             return $"its cluster ID changed from {previous.ClusterId:x} to {current.ClusterId:x}";
         }
 
-        if (current.Revision >= previous.Revision)
+        if (!current.Version.IsOlderThan(previous.Version))
         {
             return null;
         }
 
-        return current.Revision == 0
+        return current.Version == DcsVersion.Absent
             ? "the keys of this cluster are gone"
-            : $"the keys of this cluster went from revision {previous.Revision} to revision {current.Revision}";
+            : $"the keys of this cluster went from revision {previous.Version} to revision {current.Version}";
     }
 
     private static string? FindEvidence(ClusterState previous, ClusterState current)
     {
-        if (current.Leader?.Version.Value < previous.Leader?.Version.Value)
+        if (current.Leader is { } now && previous.Leader is { } before && now.Version.IsOlderThan(before.Version))
         {
             return "an older leader key has reappeared";
         }

@@ -43,18 +43,16 @@ public sealed record DcsState
     public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
 
     /// <summary>
-    /// Returns whether the last leader provably released the lock: the leader key is gone, but that leader's member key
-    /// is still attached to the lease that the leader key had.
+    /// Returns whether the last leader provably released the lock: the leader key is gone, but its lease still exists.
     /// </summary>
     /// <remarks>
-    /// This test is stricter than the one for <see cref="LeaderLoss.ByExpiry"/>, because a wrong result could allow two
-    /// primaries. It also requires <c>/failsafe</c> to be unchanged: another member might have become leader between
-    /// two snapshots and now be running in failsafe mode. Such a leader would have written that key first.
+    /// This test is stricter than <see cref="LeaderLoss.Cause"/>, because a wrong result could allow two primaries. It
+    /// also requires <c>/failsafe</c> to be unchanged: another member might have become leader between two snapshots
+    /// and now be running in failsafe mode. Such a leader would have written that key first.
     /// </remarks>
     internal bool WasLockReleased(ClusterState cluster) =>
-        cluster.Leader is null
-        && LastWithLeader is { Leader: { LeaseId: not 0 } last }
-        && cluster.FindMember(last.Name)?.LeaseId == last.LeaseId
+        cluster.VanishedLock is { IsLeaseAlive: true } vanished
+        && vanished.Key.LeaseId == LastWithLeader?.Leader?.LeaseId
         && LastWithLeader.FailsafeVersion == cluster.FailsafeVersion;
 
     internal DcsState WithSnapshot(ClusterState cluster, DcsRollback? rollback) =>
@@ -75,18 +73,17 @@ public sealed record DcsState
             return this;
         }
 
-        // An expiring lease deletes all its keys in one revision, whereas a release deletes only the leader key. So the
-        // lease has expired if the former leader's member key is gone too.
-        var isCauseUnknown =
-            LastWithLeader.FindMember(formerLeader) is null
-            || cluster.FindMember(formerLeader) is { IsUnreadable: true };
-        bool? byExpiry = isCauseUnknown ? null : cluster.FindMember(formerLeader) is null;
+        // The backend may have seen a later leader than this node's HA loop did.
+        var cause =
+            cluster.VanishedLock is { } vanished && vanished.Key.Name == formerLeader
+                ? vanished.Cause
+                : LockEndCause.Unknown;
         var isEarly =
-            byExpiry == true
+            cause == LockEndCause.Expired
             && formerLeader != self
             && LeaderActiveAt is { } activeAt
             && at - activeAt < ttl - LeaderLoss.ExpiryTolerance;
-        return this with { Loss = new LeaderLoss(at, formerLeader, byExpiry, isEarly) };
+        return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
     }
 
     internal DcsState WithLeader(ClusterState cluster, Instant at)

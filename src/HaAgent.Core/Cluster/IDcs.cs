@@ -3,8 +3,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// The distributed configuration store (DCS) of one cluster. There is an implementation for etcd v3 and one in the
-/// simulator.
+/// The distributed configuration store (DCS) of one cluster. HaAgent.Dcs has an implementation for each
+/// backend.
 /// </summary>
 /// <remarks>
 /// Timeouts, network errors and rejected writes are returned as values, not thrown.
@@ -12,23 +12,24 @@ namespace HaAgent.Core.Cluster;
 /// its deadline, which is on the monotonic clock. The caller must not run two calls that use the agent's lease
 /// concurrently.
 /// </remarks>
-public interface IDcs : IAsyncDisposable
+public interface IDcs : IDcsRecords
 {
     /// <summary>
     /// The cached snapshot, which a watch keeps current, or the reason why there is none. Never blocks.
     /// </summary>
     DcsReading Latest { get; }
 
+    /// <summary>
+    /// How long leases last in this DCS. The value may change when the backend learns a server's minimum TTL. Never
+    /// blocks.
+    /// </summary>
+    LeaseTerms LeaseTerms { get; }
+
     /// <summary>Raised on an arbitrary thread after a change that may affect a decision.</summary>
     event Action<DcsChange>? Changed;
 
     /// <summary>Returns the cached snapshot. If the cache is not ready, waits for it until the deadline.</summary>
     Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken);
-
-    /// <summary>
-    /// Performs a linearizable read that bypasses the cache. Used for operator requests and configuration changes.
-    /// </summary>
-    Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Acquires the leader lock if it is free. A lease is granted first if this agent has none.</summary>
     /// <remarks>
@@ -88,15 +89,6 @@ public interface IDcs : IAsyncDisposable
     Task<WriteOutcome> CreateAsync(
         DcsRecord record,
         string value,
-        Instant deadline,
-        CancellationToken cancellationToken
-    );
-
-    /// <summary>Writes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
-    Task<WriteOutcome> WriteAsync(
-        DcsRecord record,
-        string value,
-        DcsVersion? expected,
         Instant deadline,
         CancellationToken cancellationToken
     );
@@ -197,10 +189,10 @@ public enum LeaseOutcome
 public sealed record LeaseResult(LeaseOutcome Outcome, Instant SentAt, TimeSpan GuaranteedFor, string Detail)
 {
     /// <summary>
-    /// The ID of the leader key's lease; 0 if the lock is not held. The ID is stored with the deadline at which the
+    /// The ID of the leader key's lease; none if the lock is not held. The ID is stored with the deadline at which the
     /// lease guard process kills the primary.
     /// </summary>
-    public long LeaseId { get; init; }
+    public LeaseId LeaseId { get; init; }
 
     /// <summary>
     /// Whether the lock is free, rather than held by another member. Meaningful only with

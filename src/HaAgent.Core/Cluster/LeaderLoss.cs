@@ -3,12 +3,12 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>Describes how the leader key disappeared.</summary>
-/// <param name="ByExpiry">True if the lease expired, false if the leader released the lock, null if unknown.</param>
+/// <param name="Cause">The cause that the DCS backend reported.</param>
 /// <param name="ExpiredEarly">
 /// Whether the lease expired less than <c>ttl</c> after the leader's last visible activity in the DCS. Always false if
 /// this node was the leader.
 /// </param>
-public sealed record LeaderLoss(Instant At, NodeName Leader, bool? ByExpiry, bool ExpiredEarly)
+public sealed record LeaderLoss(Instant At, NodeName Leader, LockEndCause Cause, bool ExpiredEarly)
 {
     /// <summary>
     /// An expiry counts as early only if it is early by more than this tolerance. The tolerance allows for the timer

@@ -98,7 +98,7 @@ public sealed record Member
     public bool IsUnreadable { get; init; }
 
     /// <summary>The lease that the member key is attached to.</summary>
-    public long LeaseId { get; init; }
+    public LeaseId LeaseId { get; init; }
     public DcsVersion KeyVersion { get; init; }
 
     /// <summary>The stored JSON, for listings that show fields which this type does not parse.</summary>

@@ -27,7 +27,9 @@ internal static partial class MemberRecordTask
         var needsRewrite =
             cluster.FindMember(view.Self) is not { } own
             || IsOverwritten(own)
-            || (view.HasLease() && view.State.Leadership.LeaseId != 0 && own.LeaseId != view.State.Leadership.LeaseId);
+            || (
+                view.HasLease() && !view.State.Leadership.LeaseId.IsNone && own.LeaseId != view.State.Leadership.LeaseId
+            );
 
         // The DCS client decides which lease the member key is attached to. While the key moves to a new lease, the
         // client and the event loop may briefly disagree about the lease ID. Rate-limit the rewrites, or they would
@@ -93,7 +95,7 @@ internal static partial class MemberRecordTask
     /// and always with a lease.
     /// </summary>
     private static bool IsOverwritten(Member own) =>
-        own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);
+        own.IsUnreadable || (own.LeaseId.IsNone && own.KeyVersion != DcsVersion.Absent);
 
     /// <summary>
     /// Returns the short <c>ttl</c> to publish. While a reduction is postponed, the DCS client still requests the

@@ -53,7 +53,7 @@ public sealed record FailsafeState
     /// </summary>
     private bool LeaderMayUseFailsafe { get; init; }
 
-    private long LeaderKeyRevision { get; init; }
+    private DcsVersion LeaderKeyFirstVersion { get; init; }
 
     /// <summary>The last <c>/failsafe</c> that was seen. This list still applies if the DCS loses the key.</summary>
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
@@ -122,14 +122,14 @@ public sealed record FailsafeState
     )
     {
         var list = cluster.Failsafe ?? LastList;
-        if (cluster.Leader is { CreateRevision: var revision })
+        if (cluster.Leader is { FirstVersion: var firstVersion })
         {
             return this with
             {
-                LeaderKeyRevision = revision,
+                LeaderKeyFirstVersion = firstVersion,
                 LastList = list,
                 SlotPositions = SlotPositions.Clear(),
-                LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyRevision == revision),
+                LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyFirstVersion == firstVersion),
                 IsUnlisted = false,
                 Promise =
                     Promise is { HasSeenLeaderKey: false } promise && asOf > promise.GivenAt

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
@@ -35,7 +36,7 @@ public interface ILeaseGuard
     /// False if the guard has fired or a required watchdog device is unusable. Once the guard has fired, the server
     /// must not accept writes, even if the lease was just renewed.
     /// </returns>
-    bool TryArm(Instant deadline, Instant leaseEnd, long leaseId);
+    bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId);
 
     /// <summary>
     /// Clears the deadline. Called when the server cannot accept writes, during a bootstrap, or when the cluster is

@@ -22,7 +22,7 @@ public sealed record LeadershipState
     public WriteAuthority Authority { get; private init; } = new WriteAuthority.None();
 
     /// <summary>The DCS ID of the last confirmed lease; 0 if there was none.</summary>
-    public long LeaseId { get; private init; }
+    public LeaseId LeaseId { get; private init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
     public Timing? DcsTiming { get; private init; }

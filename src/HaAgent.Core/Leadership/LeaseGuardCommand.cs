@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
@@ -13,7 +14,7 @@ public abstract record LeaseGuardCommand
     public sealed record NoChange : LeaseGuardCommand;
 
     /// <summary>Makes the guard stop the server at <see cref="Deadline"/>.</summary>
-    public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : LeaseGuardCommand;
+    public sealed record Arm(Instant Deadline, Instant LeaseEnd, LeaseId LeaseId) : LeaseGuardCommand;
 
     /// <summary>
     /// Clears the deadline. Sent when the server cannot accept writes, during a bootstrap, or when the cluster is

@@ -26,15 +26,15 @@ internal sealed class LeaderChangeReporter(ILogger logger)
     private void ReportLoss(NodeName self, LeaderLoss loss)
     {
         (_leader, _loss) = (loss.Leader, loss);
-        switch (loss.ByExpiry)
+        switch (loss.Cause)
         {
-            case true:
+            case LockEndCause.Expired:
                 LoopLog.LeaderLeaseExpired(logger, loss.Leader);
                 break;
-            case false when loss.Leader != self: // This node has already logged its own release as a decision.
+            case LockEndCause.Released when loss.Leader != self: // This node logs its own release as a decision.
                 LoopLog.LeaderReleasedLock(logger, loss.Leader);
                 break;
-            case null:
+            case LockEndCause.Unknown:
                 LoopLog.LeaderKeyDisappeared(logger, loss.Leader);
                 break;
         }
@@ -49,7 +49,7 @@ internal sealed class LeaderChangeReporter(ILogger logger)
             return;
         }
 
-        if (leader == self && loss is { ByExpiry: not false })
+        if (leader == self && loss is { Cause: not LockEndCause.Released })
         {
             LoopLog.FailingOver(logger, previous);
         }

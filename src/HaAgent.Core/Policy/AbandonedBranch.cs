@@ -108,7 +108,7 @@ internal static class AbandonedBranch
 
         // Ignore a peer that has just released the lock, and a peer that was already on the newer timeline while this
         // node was the leader.
-        var hasReleasedLock = loss.Leader == reading.Name && loss.ByExpiry == false;
+        var hasReleasedLock = loss.Leader == reading.Name && loss.Cause == LockEndCause.Released;
         var wasAlreadyOnTimeline =
             loss.Leader == view.Self
             && view.State.Dcs.LastWithLeader?.FindMember(reading.Name)?.Timeline >= peer.Timeline;
@@ -128,7 +128,7 @@ internal static class AbandonedBranch
         view.State.Dcs
             is {
                 LastWithLeader.LeaderMember: { Role: PostgresRole.Replica or PostgresRole.Promoted } leader,
-                Loss: { ByExpiry: true } loss
+                Loss: { Cause: LockEndCause.Expired } loss
             }
         && leader.Name == loss.Leader
         && leader.Name != view.Self;

@@ -263,7 +263,7 @@ internal static class Eligibility
             || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
         return loss.Leader == view.Self
             || response is PeerResponse.Answered { InRecovery: true }
-            || (loss.ByExpiry == false && isDown);
+            || (loss.Cause == LockEndCause.Released && isDown);
     }
 
     /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>

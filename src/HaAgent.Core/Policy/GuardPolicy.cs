@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
@@ -47,7 +48,7 @@ internal static class GuardPolicy
             WriteAuthority.FailsafePromises promises => new LeaseGuardCommand.Arm(
                 promises.GuardAt,
                 promises.Until,
-                LeaseId: 0
+                LeaseId.None
             ),
             var authority => new LeaseGuardCommand.Arm(
                 authority.GuardAt,

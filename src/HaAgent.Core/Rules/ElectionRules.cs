@@ -441,7 +441,7 @@ internal static class ElectionRules
         // That cannot be assumed if the lock expired, or if the lock was released at an LSN that this node has not
         // reached. In quorum mode the leader may also have failed before the verification, so the candidate still needs
         // a quorum of votes.
-        return view.State.Dcs.Loss is not { ByExpiry: true }
+        return view.State.Dcs.Loss is not { Cause: LockEndCause.Expired }
             && FindReleaseAheadOfThisNode(view) is null
             && SyncElection.CountMissingVotes(view) <= 0;
     }
@@ -524,7 +524,7 @@ internal static class ElectionRules
             return null;
         }
 
-        if (view.State.Dcs.Loss is not { ByExpiry: not false, At: var lostAt })
+        if (view.State.Dcs.Loss is not { Cause: not LockEndCause.Released, At: var lostAt })
         {
             return null;
         }
@@ -552,7 +552,7 @@ internal static class ElectionRules
     {
         // With synchronous replication, the WAL that this node lacks contains no acknowledged commit, so it can be
         // ignored.
-        if (SyncElection.IsSyncKeyBinding(view) || view.State.Dcs.Loss is not { ByExpiry: false } loss)
+        if (SyncElection.IsSyncKeyBinding(view) || view.State.Dcs.Loss is not { Cause: LockEndCause.Released } loss)
         {
             return null;
         }

@@ -41,7 +41,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         }
 
         var remaining = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
-        var outcome = await dcs.WriteRecreatedSlotsAsync(remaining, recreated.Version, cancellationToken);
+        var outcome = await dcs.WriteAsync(DcsRecord.RecreatedSlots, remaining, recreated.Version, cancellationToken);
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(

@@ -76,7 +76,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     }
 
     private async Task PatchConfigAsync(
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         Member leader,
         string clusterName,
         JsonObject? standby,
@@ -127,7 +127,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
     /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> WriteToDcsAsync(IClusterDcs dcs, JsonObject patch, CancellationToken cancellationToken)
+    private async Task<string?> WriteToDcsAsync(ClusterDcs dcs, JsonObject patch, CancellationToken cancellationToken)
     {
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
@@ -138,7 +138,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         var after = before.DeepClone().AsObject();
         MergePatch.Apply(after, patch);
         await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
-        return await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken) switch
+        return await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version, cancellationToken) switch
         {
             WriteOutcome.Written => null,
             WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
@@ -148,7 +148,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     }
 
     private async Task WaitForTargetRoleAsync(
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         Member originalLeader,
         CancellationToken cancellationToken
     )

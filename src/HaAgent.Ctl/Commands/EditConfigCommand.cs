@@ -114,7 +114,12 @@ internal sealed class EditConfigCommand : CtlCommand
 
         if (await ConfirmWriteAsync(context, args, cancellationToken))
         {
-            var outcome = await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken);
+            var outcome = await dcs.WriteAsync(
+                DcsRecord.Config,
+                JsonText.Compact(after),
+                stored.Version,
+                cancellationToken
+            );
             ReportOutcome(context, outcome);
         }
     }

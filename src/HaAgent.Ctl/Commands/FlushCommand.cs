@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
@@ -85,7 +86,7 @@ internal sealed class FlushCommand : CtlCommand
 
     private static async Task FlushSwitchoverAsync(
         CtlContext context,
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         ClusterState cluster,
         string clusterName,
         CancellationToken cancellationToken
@@ -129,12 +130,15 @@ internal sealed class FlushCommand : CtlCommand
     }
 
     private static async Task ClearFailoverKeyAsync(
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         DcsVersion version,
         CancellationToken cancellationToken
     )
     {
-        if (await dcs.ClearFailoverAsync(version, cancellationToken) != WriteOutcome.Written)
+        if (
+            await dcs.WriteAsync(DcsRecord.Failover, FailoverRecordWriter.Cleared, version, cancellationToken)
+            != WriteOutcome.Written
+        )
         {
             throw new CtlException(
                 "The DCS did not confirm that the switchover was canceled. Check with the list command, then try again."

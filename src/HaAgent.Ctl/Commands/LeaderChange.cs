@@ -28,10 +28,10 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// </summary>
     private const int TimestampDigits = 5;
 
-    private readonly IClusterDcs _dcs;
+    private readonly ClusterDcs _dcs;
     private readonly string _action;
 
-    private LeaderChange(CtlContext context, string action, string name, IClusterDcs dcs, ClusterState cluster)
+    private LeaderChange(CtlContext context, string action, string name, ClusterDcs dcs, ClusterState cluster)
     {
         Context = context;
         ClusterName = name;
@@ -271,7 +271,10 @@ internal sealed class LeaderChange : IAsyncDisposable
             scheduledAt,
             AllowSlotLoss
         );
-        if (await _dcs.WriteFailoverAsync(request, cancellationToken) != WriteOutcome.Written)
+        if (
+            await _dcs.WriteAsync(DcsRecord.Failover, request, expected: null, cancellationToken)
+            != WriteOutcome.Written
+        )
         {
             throw new CtlException(
                 $"The DCS did not confirm the {_action} request. Check with the list command, then try again."

@@ -98,7 +98,7 @@ internal static class MaintenanceMode
 
     private static async Task WaitForMembersAsync(
         CtlContext context,
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         ClusterState before,
         bool pause,
         CancellationToken cancellationToken

@@ -16,7 +16,7 @@ internal static class PromotionLossCheck
     /// <exception cref="CtlException">Commits may be lost, or the check could not be completed.</exception>
     public static async Task RequireNoLossAsync(
         CtlContext context,
-        IClusterDcs dcs,
+        ClusterDcs dcs,
         Member leader,
         CancellationToken cancellationToken
     )

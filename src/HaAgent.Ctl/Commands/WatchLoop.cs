@@ -80,7 +80,7 @@ internal static class WatchLoop
     private static async Task PrintAsync(
         CtlContext context,
         string[] names,
-        IClusterDcs[] dcsClients,
+        ClusterDcs[] dcsClients,
         bool showTimestamp,
         Func<ClusterState, string, string> render,
         bool clearScreen,

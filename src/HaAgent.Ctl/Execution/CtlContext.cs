@@ -56,7 +56,7 @@ internal sealed class CtlContext : IDisposable
             Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
         };
 
-    public IClusterDcs OpenDcs(string clusterName) =>
+    public ClusterDcs OpenDcs(string clusterName) =>
         Settings.HasCitus
             ? throw new CtlException(
                 "Citus clusters are not supported in this version. Remove the citus section from the configuration."

@@ -3,7 +3,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Core.Formats;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Interaction;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -27,17 +27,17 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
         };
     }
 
-    public IClusterDcs OpenDcs(CtlSettings settings, string scope)
+    public ClusterDcs OpenDcs(CtlSettings settings, string scope)
     {
         var (name, _) = DcsSections.Choose(settings.Configuration);
         var section = settings.WithSecret($"{name}.password")[name]!.AsObject();
-        var options = EtcdOptions.Read(
+        var backend = DcsFactory.Create(
+            name,
             section,
             scope,
             ValueParsers.GetText(settings.Configuration["namespace"]),
-            memberName: "",
-            sectionName: name
+            memberName: ""
         );
-        return new EtcdClusterDcs(options, clock);
+        return new ClusterDcs(backend.OpenForOperator(clock), clock);
     }
 }

@@ -3,6 +3,7 @@ using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
@@ -20,7 +21,7 @@ namespace HaAgent.Dcs.Etcd;
 /// watch keeps the cache current.
 /// </summary>
 /// <remarks>See docs/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
-public sealed class EtcdDcs : IDcs, INameConflictDcs
+public sealed class EtcdDcs : IAgentDcs
 {
     private readonly EtcdOptions _options;
     private readonly EtcdClient _client;
@@ -33,6 +34,7 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
     private readonly TimeProvider _clock;
+    private readonly RenewalDetector _renewals = new();
 
     private EtcdDcs(EtcdOptions options, EtcdConnection connection, TimeProvider clock, ILogger log)
     {
@@ -47,28 +49,29 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         _refresher = new KeyCacheRefresher(_connection, _cache, _keys);
         _leaderLock = new EtcdLeaderLock(_client, _lease, _refresher, options, log);
         _watch = new EtcdWatch(_client, _refresher, clock, log);
+
+        // In Patroni, a section with this name selects the v2 API.
+        JoinCheck = options.SectionName == "etcd" ? new EtcdV2Check(this, options, log) : null;
         _cache.Changed += change => Changed?.Invoke(change);
         _watch.Changed += change => Changed?.Invoke(change);
     }
 
     public event Action<DcsChange>? Changed;
 
-    /// <summary>
-    /// Raised with the lease ID before this process attaches its member key to that lease. Handlers must not block.
-    /// </summary>
-    public event Action<long>? WritingMemberKey;
+    public event Action<LeaseId>? WritingMemberKey;
 
     public DcsReading Latest => _watch.Latest;
 
+    public string Name => EtcdBackend.ProductName;
+
+    public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
+    public IJoinCheck? JoinCheck { get; }
+
     public IReadOnlyList<string> Notices => _client.Notices;
 
-    /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
     public string LastFailure => _client.LastFailure;
 
-    /// <summary>
-    /// The configuration error if etcd has rejected the credentials, or requires credentials and none are configured;
-    /// otherwise null. A successful call clears it.
-    /// </summary>
     public ConfigurationException? LoginError => _connection.Login.Error;
 
     /// <inheritdoc/>
@@ -78,7 +81,6 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         set => _leaderLock.IsNameUnverified = value;
     }
 
-    /// <summary>The round-trip times of all etcd requests since startup.</summary>
     public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
 
     /// <summary>
@@ -126,8 +128,6 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _client.ReadAsync(deadline, cancellationToken);
 
-    /// <summary>Checks that this client may read the keys and write the leader key. Changes nothing.</summary>
-    /// <returns>The error message, or null if the client has that access.</returns>
     public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var probe = EtcdRequests.ProbeLeaderPermission(_keys);
@@ -198,15 +198,13 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         return fallback is V2KeysResult.Unknown ? result : fallback;
     }
 
-    public void InheritLeases(IEnumerable<long> leases) => _leaderLock.InheritLeases(leases);
+    public void InheritLeases(IEnumerable<LeaseId> leases) => _leaderLock.InheritLeases(leases);
 
-    public async Task<LeaseTimeToLive?> ReadTimeToLiveAsync(
-        long lease,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
+    public async Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken)
     {
-        var request = new LeaseTimeToLiveRequest { ID = lease };
+        var request = new LeaseTimeToLiveRequest { ID = lease.ToNumber() };
+        var requestedAt = _connection.Now;
         var reply = await _connection.RunAsync(
             EtcdChannelKind.Bulk,
             EtcdRetryMode.UntilDeadline,
@@ -222,8 +220,12 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
             cancellationToken
         );
         return reply.Message is { } response
-            ? new LeaseTimeToLive(TimeSpan.FromSeconds(response.TTL), response.Header.RaftTerm)
-            : null;
+            && _renewals.ShowsRenewal(
+                request.ID,
+                new LeaseTimeToLive(TimeSpan.FromSeconds(response.TTL), response.Header.RaftTerm),
+                requestedAt,
+                _connection.Now
+            );
     }
 
     public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
@@ -253,19 +255,19 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
             return WriteOutcome.Unknown;
         }
 
-        if (_cache.Find(name) is { } stored && stored.Value == json && stored.Lease == lease.Id)
+        if (_cache.Find(name) is { } stored && stored.Value == json && stored.Lease == lease.LeaseId)
         {
             return WriteOutcome.Written;
         }
 
-        WritingMemberKey?.Invoke(lease.Id);
+        WritingMemberKey?.Invoke(lease.LeaseId);
         using var ownWrite = _cache.BeginOwnWrite(name, json);
         var write = await _client.TransactAsync(
             EtcdChannelKind.Bulk,
             _keys.GetMemberPath(_self),
             EtcdRequests.Set(_keys.GetMemberPath(_self), json, lease.Id),
             EtcdRetryMode.Once,
-            key => key?.Value == json && key.Lease == lease.Id,
+            key => key?.Value == json && key.Lease == lease.LeaseId,
             deadline,
             cancellationToken
         );
@@ -365,6 +367,9 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
         _watch.ChangeTiming(new EtcdTiming(ttl, loopWait, retryTimeout));
 
+    public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken) =>
+        reloaded is EtcdBackend etcd ? ReloadCredentialsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;
+
     /// <summary>
     /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. A change to any
     /// other etcd setting requires a restart of the agent.
@@ -389,7 +394,7 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
 
     /// <summary>Returns this node's member key if it is attached to the current lease; otherwise null.</summary>
     private StoredKey? FindOwnMemberKey() =>
-        _cache.Find(DcsKeys.GetMemberKeyName(_self)) is { } member && member.Lease == _lease.Current?.Id
+        _cache.Find(DcsKeys.GetMemberKeyName(_self)) is { } member && member.Lease == _lease.Current?.LeaseId
             ? member
             : null;
 

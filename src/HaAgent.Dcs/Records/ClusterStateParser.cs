@@ -15,12 +15,21 @@ public static class ClusterStateParser
     /// <param name="keys">The keys, with names relative to the cluster's prefix, such as <c>members/n0</c>.</param>
     public static ClusterState Parse(
         IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys
-    ) => Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
+    ) =>
+        Parse(
+            keys.Select(key => new StoredKey(
+                key.Key,
+                key.Value,
+                key.ModRevision,
+                key.CreateRevision,
+                LeaseId.FromNumber(key.Lease)
+            ))
+        );
 
     /// <summary>Parses the keys.</summary>
     /// <param name="previous">
     /// The previous result, or null. It supplies the last valid value for some unreadable keys, and unchanged member
-    /// keys are taken from it without being parsed again.
+    /// keys are taken from it without being parsed again. The cause of a missing leader key is derived from it too.
     /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys,
@@ -35,7 +44,7 @@ public static class ClusterStateParser
 
         // Do not reuse values from before the DCS was restored or replaced.
         var last = previous?.Epoch == epoch && previous.Mark.ClusterId == clusterId ? previous : ClusterState.Empty;
-        return new ClusterState
+        var state = new ClusterState
         {
             Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
             Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, last.Config, problems) : null,
@@ -56,10 +65,11 @@ public static class ClusterStateParser
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
             VoluntaryFailoverVersion = new DcsVersion(Find(DcsKeys.VoluntaryFailover)?.ModRevision ?? 0),
-            Mark = new DcsMark(clusterId, GetMarkRevision(byName.Values)),
+            Mark = new DcsMark(clusterId, new DcsVersion(GetMarkRevision(byName.Values))),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
         };
+        return state with { VanishedLock = VanishedLockDetector.Detect(previous, state) };
     }
 
     private static long GetMarkRevision(IEnumerable<StoredKey> keys) =>

@@ -98,7 +98,7 @@ public sealed class DcsKeys
     }
 
     /// <summary>
-    /// Whether the revision of this key counts toward <see cref="DcsMark.Revision"/>, which is used to detect that the
+    /// Whether the revision of this key counts toward <see cref="DcsMark.Version"/>, which is used to detect that the
     /// DCS has lost data.
     /// </summary>
     internal static bool IsPartOfMark(string name) =>

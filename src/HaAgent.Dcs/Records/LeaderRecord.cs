@@ -29,6 +29,6 @@ internal static class LeaderRecord
             name = NodeName.Unreadable;
         }
 
-        return new(name, new DcsVersion(key.ModRevision), key.Lease, key.CreateRevision);
+        return new(name, new DcsVersion(key.ModRevision), key.Lease, new DcsVersion(key.CreateRevision));
     }
 }

@@ -38,7 +38,7 @@ namespace HaAgent.Guard.Deadlines;
 /// The deadline field is 0 (disarmed), -1 (fired) or the deadline in nanoseconds of CLOCK_BOOTTIME. It is changed only
 /// by compare-and-swap, so the agent cannot extend a deadline after the guard has fired, and the guard cannot fire on a
 /// deadline that was just extended. The magic, the boot ID, the guard fields and the deadline field have the same
-/// offsets in every protocol version.
+/// offsets in every protocol version. A lease ID that is not a 64-bit number is stored as a digest.
 /// </para>
 /// <para>
 /// The file needs no flushing: it stays in the page cache when a process is killed, and after a reboot the new boot ID

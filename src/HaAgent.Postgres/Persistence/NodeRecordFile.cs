@@ -92,7 +92,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["newer_history"] = record.HasNewerHistory,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
             ["dcs_cluster_id"] = record.Dcs.ClusterId,
-            ["dcs_revision"] = record.Dcs.Revision,
+            ["dcs_revision"] = record.Dcs.Version.ToNumber(),
             ["sync_leader"] = record.Sync.Leader.ToString(),
             ["sync_quorum"] = record.Sync.Quorum,
             ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
@@ -124,7 +124,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
-            Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), root.GetProperty("dcs_revision").GetInt64()),
+            Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), new(root.GetProperty("dcs_revision").GetInt64())),
             Sync = new(
                 new(ParseString(root.GetProperty("sync_leader"))),
                 root.GetProperty("sync_quorum").GetUInt16(),

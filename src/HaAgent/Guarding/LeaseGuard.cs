@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
@@ -64,8 +65,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     public Instant? InheritedDeadline { get; }
 
     /// <summary>
-    /// The ids of the leader lease and the member lease that a previous agent of this data directory last recorded. An
-    /// id is 0 if none was recorded since the host booted.
+    /// The <see cref="LeaseId.Fingerprint"/> of the leader lease and of the member lease that a previous agent of this
+    /// data directory last recorded. A value is 0 if none was recorded since the host booted.
     /// </summary>
     public IReadOnlyCollection<long> PredecessorLeases { get; }
 
@@ -127,15 +128,15 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 
     public static Instant ToInstant(long nanoseconds) => new(nanoseconds / NanosecondsPerTick);
 
-    public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
+    public bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId)
     {
         var margin = leaseEnd - deadline;
         var isArmed = _deadlineRecord.TryArm(
             Math.Max(1, deadline.Ticks * NanosecondsPerTick),
             (margin > MinMargin ? margin : MinMargin).Ticks * NanosecondsPerTick,
-            leaseId
+            leaseId.Fingerprint
         );
-        if (isArmed && leaseId != 0)
+        if (isArmed && !leaseId.IsNone)
         {
             _supervisor?.MarkRecordAuthoritative();
         }
@@ -163,7 +164,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     }
 
     /// <inheritdoc cref="DeadlineRecord.RecordMemberLease"/>
-    public void RecordMemberLease(long leaseId) => _deadlineRecord.RecordMemberLease(leaseId);
+    public void RecordMemberLease(LeaseId leaseId) => _deadlineRecord.RecordMemberLease(leaseId.Fingerprint);
 
     public void Reset()
     {

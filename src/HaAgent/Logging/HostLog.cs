@@ -19,8 +19,8 @@ internal static partial class HostLog
         int seed
     );
 
-    [LoggerMessage(EventId = 6002, Level = LogLevel.Information, Message = "waiting on etcd ({Detail})")]
-    public static partial void WaitingForDcs(ILogger logger, string detail);
+    [LoggerMessage(EventId = 6002, Level = LogLevel.Information, Message = "waiting on {Dcs} ({Detail})")]
+    public static partial void WaitingForDcs(ILogger logger, string dcs, string detail);
 
     [LoggerMessage(EventId = 6003, Level = LogLevel.Warning, Message = "{Notice}")]
     public static partial void Notice(ILogger logger, string notice);

@@ -4,7 +4,8 @@ using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Validation;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.ProcessOptions;
@@ -13,7 +14,7 @@ namespace HaAgent.ProcessOptions;
 internal sealed record AgentOptions
 {
     public required LocalConfiguration Local { get; init; }
-    public required EtcdOptions Etcd { get; init; }
+    public required IDcsBackend Dcs { get; init; }
     public required PostgresOptions Postgres { get; init; }
     public required RestApiOptions Rest { get; init; }
     public required CtlOptions Ctl { get; init; }
@@ -28,14 +29,14 @@ internal sealed record AgentOptions
     public static AgentOptions Load(LocalConfiguration local, IReadOnlyDictionary<string, string> environment)
     {
         var root = local.Root;
-        var (section, sectionName) = GetEtcdSection(root);
+        var (section, sectionName) = GetDcsSection(root);
         var runDirectory = RunDirectoryLocator.Choose(local, environment);
         var postgres = PostgresOptions.Read(root, local.Scope, local.Name.Value, runDirectory);
         var rest = RestApiOptions.Read(root);
         return new AgentOptions
         {
             Local = local,
-            Etcd = EtcdOptions.Read(section, local.Scope, local.Namespace, local.Name.Value, sectionName),
+            Dcs = DcsFactory.Create(sectionName, section, local.Scope, local.Namespace, local.Name.Value),
             Postgres = postgres,
             Rest = rest,
             Ctl = CtlOptions.Read(root),
@@ -55,9 +56,9 @@ internal sealed record AgentOptions
         this with
         {
             Local = ValidateForReload(local),
-            Etcd = DcsSections.Find(local.Root) is var (name, section)
-                ? EtcdOptions.Read(section, Local.Scope, Local.Namespace, Local.Name.Value, name)
-                : Etcd,
+            Dcs = DcsSections.Find(local.Root) is var (name, section)
+                ? DcsFactory.Create(name, section, Local.Scope, Local.Namespace, Local.Name.Value)
+                : Dcs,
             Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
             Rest = RestApiOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
@@ -83,7 +84,7 @@ internal sealed record AgentOptions
         return local;
     }
 
-    private static (JsonObject Section, string Name) GetEtcdSection(JsonObject root)
+    private static (JsonObject Section, string Name) GetDcsSection(JsonObject root)
     {
         return DcsSections.Find(root) is var (name, section)
             ? (section, name)

@@ -4,7 +4,8 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Guarding;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
@@ -18,8 +19,8 @@ namespace HaAgent.Setup;
 /// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
 internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
 {
-    /// <summary>The settings of the DCS section, or null if that section is missing or has errors.</summary>
-    public EtcdOptions? Etcd { get; init; }
+    /// <summary>The backend of the DCS section, or null if that section is missing or has errors.</summary>
+    public IDcsBackend? Dcs { get; init; }
 }
 
 /// <summary>
@@ -45,24 +46,24 @@ internal static class StartupDryRun
     {
         var errors = new List<ConfigurationException>();
         var warnings = new List<string>();
-        EtcdOptions? etcd = null;
+        IDcsBackend? dcs = null;
         if (DcsSections.Find(local.Root) is var (name, _))
         {
-            etcd = ReadCollectingErrors(
+            dcs = ReadCollectingErrors(
                 local.Root,
                 root =>
-                    EtcdOptions.Read(
+                    DcsFactory.Create(
+                        name,
                         root[name] as JsonObject ?? [],
                         local.Scope,
                         local.Namespace,
-                        local.Name.Value,
-                        name
+                        local.Name.Value
                     ),
                 errors
             );
         }
 
-        var isEtcdValid = errors.Count == 0;
+        var isDcsValid = errors.Count == 0;
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
         {
@@ -94,10 +95,7 @@ internal static class StartupDryRun
                 .Select(error => error.Message)
                 .Distinct(),
         ];
-        return new(problems, [.. warnings.Select(warning => "warning: " + warning)])
-        {
-            Etcd = isEtcdValid ? etcd : null,
-        };
+        return new(problems, [.. warnings.Select(warning => "warning: " + warning)]) { Dcs = isDcsValid ? dcs : null };
     }
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)

@@ -1,7 +1,6 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Etcd;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 
@@ -22,13 +21,9 @@ internal static class ValidateCommand
             CancellationToken.None
         );
         var dryRun = await StartupDryRun.RunAsync(local, errors, arguments.IgnoreListenPort, CancellationToken.None);
-        if (dryRun.Etcd is { } etcd)
+        if (dryRun.Dcs is { } dcs)
         {
-            var failures = await EtcdHandshakeCheck.RunAsync(
-                etcd,
-                BoottimeTimeProvider.Instance,
-                CancellationToken.None
-            );
+            var failures = await dcs.CheckHandshakeAsync(BoottimeTimeProvider.Instance, CancellationToken.None);
             errors = errors.AddRange(failures.Select(failure => failure.Message));
         }
 

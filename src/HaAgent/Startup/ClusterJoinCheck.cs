@@ -1,20 +1,20 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Logging;
 using HaAgent.Rest;
 
 namespace HaAgent.Startup;
 
 /// <summary>
-/// Decides whether this node may join its cluster: no other agent may use the same member name, and the cluster must
-/// not use the etcd v2 API. If PostgreSQL is not running, the check also waits until the DCS is reachable.
+/// Decides whether this node may join its cluster: no other agent may use the same member name, and the check of the
+/// DCS backend must pass. If PostgreSQL is not running, the check also waits until the DCS is reachable.
 /// </summary>
 /// <param name="rest">The REST API. It is started early if the check for a duplicate name needs it.</param>
 internal sealed class ClusterJoinCheck(
-    EtcdDcs dcs,
-    EtcdV2Check etcdV2Check,
+    IAgentDcs dcs,
+    JoinCheckRunner backendCheck,
     IPostgresServer postgres,
     DuplicateNameCheck nameCheck,
     RestService rest,
@@ -27,7 +27,7 @@ internal sealed class ClusterJoinCheck(
     /// <summary>Waits until the node may join or is refused.</summary>
     /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
     /// <exception cref="ConfigurationException">
-    /// The DCS rejects this agent's credentials, or the cluster uses the etcd v2 API.
+    /// The DCS rejects this agent's credentials, or the check of the DCS backend refuses the node.
     /// </exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
@@ -47,20 +47,15 @@ internal sealed class ClusterJoinCheck(
     {
         // Both checks run concurrently, because each may take a second.
         var isTaken = nameCheck.IsTakenWhileServerRunsAsync(cancellationToken);
-        await etcdV2Check.WaitWhileServerRunsAsync(cancellationToken);
+        await backendCheck.WaitWhileServerRunsAsync(cancellationToken);
         return !await isTaken;
     }
 
     private async Task<bool> CanJoinWithoutServerAsync(CancellationToken cancellationToken)
     {
         var cluster = await WaitForDcsAsync(cancellationToken);
-        while (
-            cluster is not null
-            && etcdV2Check.IsNeeded
-            && !await etcdV2Check.CanProceedAsync(cluster, cancellationToken)
-        )
+        while (cluster is not null && !await backendCheck.PassOrWaitAsync(cluster, cancellationToken))
         {
-            await etcdV2Check.WaitBeforeRetryAsync(cancellationToken);
             cluster = await WaitForDcsAsync(cancellationToken);
         }
 
@@ -128,8 +123,8 @@ internal sealed class ClusterJoinCheck(
             }
 
             var failure = dcs.LastFailure;
-            HostLog.WaitingForDcs(context.Logger, failure);
-            context.Service.ReportProgress($"waiting on etcd ({failure})", DcsTimeout);
+            HostLog.WaitingForDcs(context.Logger, dcs.Name, failure);
+            context.Service.ReportProgress($"waiting on {dcs.Name} ({failure})", DcsTimeout);
         }
     }
 }

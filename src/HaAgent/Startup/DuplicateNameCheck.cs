@@ -1,6 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Logging;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
@@ -42,7 +42,6 @@ internal sealed class DuplicateNameCheck(
     /// </summary>
     private static readonly TimeSpan TimeoutWhileServerRuns = TimeSpan.FromSeconds(1);
 
-    private readonly RenewalDetector _renewals = new();
     private readonly TaskCompletionSource _leaseMonitoringStarted = new(
         TaskCreationOptions.RunContinuationsAsynchronously
     );
@@ -158,21 +157,21 @@ internal sealed class DuplicateNameCheck(
     /// Returns the lease ids of the leader key and the member key, if those keys have this member's name. A key without
     /// a lease is skipped: it was written by hand, so no running agent relies on it.
     /// </summary>
-    private HashSet<long> FindLeasesWithOwnName(ClusterState cluster)
+    private HashSet<LeaseId> FindLeasesWithOwnName(ClusterState cluster)
     {
-        var leaderLeaseId = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : 0;
-        HashSet<long> leaseIds = [leaderLeaseId, cluster.FindMember(Name)?.LeaseId ?? 0];
-        leaseIds.Remove(0);
+        var leaderLeaseId = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : LeaseId.None;
+        HashSet<LeaseId> leaseIds = [leaderLeaseId, cluster.FindMember(Name)?.LeaseId ?? LeaseId.None];
+        leaseIds.Remove(LeaseId.None);
         return leaseIds;
     }
 
     private async Task<NameEvidence> CollectEvidenceAsync(
         Member? member,
-        HashSet<long> leaseIds,
+        HashSet<LeaseId> leaseIds,
         CancellationToken cancellationToken
     )
     {
-        var areRecorded = leaseIds.IsSubsetOf(node.RecordedLeases);
+        var areRecorded = leaseIds.All(lease => node.RecordedLeases.Contains(lease.Fingerprint));
         if (ParseUrl(member?.ApiUrl) is not { Scheme: "http" or "https" } api)
         {
             return new NameEvidence { ProbeResult = ApiProbeResult.NoResponse, AreLeasesRecorded = areRecorded };
@@ -205,15 +204,11 @@ internal sealed class DuplicateNameCheck(
         };
     }
 
-    private async Task<bool> IsAnyRenewedAsync(HashSet<long> leaseIds, CancellationToken cancellationToken)
+    private async Task<bool> IsAnyRenewedAsync(HashSet<LeaseId> leaseIds, CancellationToken cancellationToken)
     {
         foreach (var lease in leaseIds)
         {
-            var requestedAt = Instant.Now(clock);
-            if (
-                await conflictDcs.ReadTimeToLiveAsync(lease, requestedAt + DcsTimeout, cancellationToken) is { } reading
-                && _renewals.ShowsRenewal(lease, reading, requestedAt, Instant.Now(clock))
-            )
+            if (await conflictDcs.IsBeingRenewedAsync(lease, Instant.Now(clock) + DcsTimeout, cancellationToken))
             {
                 return true;
             }

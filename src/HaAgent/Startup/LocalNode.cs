@@ -8,8 +8,8 @@ namespace HaAgent.Startup;
 internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, ListenAddress Postgres)
 {
     /// <summary>
-    /// The lease ids that a previous agent of this data directory last recorded. Records from before the last boot do
-    /// not count.
+    /// The <see cref="LeaseId.Fingerprint"/> of each lease that a previous agent of this data directory last recorded.
+    /// Records from before the last boot do not count.
     /// </summary>
     public IReadOnlyCollection<long> RecordedLeases { get; init; } = [];
 

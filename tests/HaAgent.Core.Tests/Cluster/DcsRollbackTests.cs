@@ -14,10 +14,10 @@ public class DcsRollbackTests
     private static readonly Dictionary<string, Func<ClusterState, ClusterState>> Rollbacks = new()
     {
         ["wiped"] = Wiped,
-        ["lower revision"] = c => c with { Mark = c.Mark with { Revision = 90 } },
-        ["another cluster ID"] = c => c with { Mark = new(ClusterId: 8, Revision: 200) },
+        ["lower revision"] = c => c with { Mark = c.Mark with { Version = new(90) } },
+        ["another cluster ID"] = c => c with { Mark = new(ClusterId: 8, Version: new(200)) },
         ["lower Raft term"] = c => c with { Epoch = 1 },
-        ["older leader key"] = c => c with { Leader = new(new("c"), new(5), 66, 5) },
+        ["older leader key"] = c => c with { Leader = new(new("c"), new(5), LeaseId.FromNumber(66), new(5)) },
     };
 
     public static TheoryData<string> Kinds => [.. Rollbacks.Keys];
@@ -59,7 +59,7 @@ public class DcsRollbackTests
         var node = new ObservedNode(Given.Primary()).WithDcs(c =>
             Wiped(c) with
             {
-                Leader = new(new("b"), new(3), 66, 3),
+                Leader = new(new("b"), new(3), LeaseId.FromNumber(66), new(3)),
                 Members = [Given.CreateMember("b", PostgresRole.Primary) with { Timeline = new(2) }],
             }
         );
@@ -80,7 +80,7 @@ public class DcsRollbackTests
         );
         Assert.NotNull(node.RestartAgent(given => given).View.State.Dcs.Rollback);
 
-        node.WithDcs(c => c with { Leader = c.Leader! with { Version = new(91), LeaseId = 0 } });
+        node.WithDcs(c => c with { Leader = c.Leader! with { Version = new(91), LeaseId = LeaseId.None } });
         Assert.Null(node.RestartAgent(given => given).View.State.Dcs.Rollback);
     }
 
@@ -147,6 +147,6 @@ public class DcsRollbackTests
     private static ClusterState Wiped(ClusterState cluster) =>
         ClusterState.Empty with
         {
-            Mark = cluster.Mark with { Revision = 0 },
+            Mark = cluster.Mark with { Version = new(0) },
         };
 }

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
@@ -126,7 +127,9 @@ public class LogicalSlotRuleTests
             .WithoutLeader()
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn)
-            .WithState(s => s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), true, false) }))
+            .WithState(s =>
+                s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), LockEndCause.Expired, false) })
+            )
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
     private static void AssertHandsOver(NodeView view) =>

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -55,7 +56,7 @@ public class PrimaryRaceBackoffRuleTests
 
     [Fact]
     public void DoesNotWait_WhenLeaderReleasedTheLock() =>
-        Assert.False(IsWaiting(AfterLeaderLoss(0, hasWalAdvanced: true, byExpiry: false)));
+        Assert.False(IsWaiting(AfterLeaderLoss(0, hasWalAdvanced: true, LockEndCause.Released)));
 
     [Fact]
     public void DoesNotWait_WhenRequestNamesACandidate() =>
@@ -80,10 +81,14 @@ public class PrimaryRaceBackoffRuleTests
                 .WithState(_ => state)
         );
 
-    private static Given AfterLeaderLoss(int secondsSinceLoss, bool hasWalAdvanced, bool? byExpiry = true) =>
+    private static Given AfterLeaderLoss(
+        int secondsSinceLoss,
+        bool hasWalAdvanced,
+        LockEndCause cause = LockEndCause.Expired
+    ) =>
         Given
             .Replica()
-            .WithLeaderLost(byExpiry)
+            .WithLeaderLost(cause)
             .WithSettings(s => s with { PrimaryRaceBackoff = Backoff })
             .WithState(s => s.With(new() { WalProgress = new(Given.Now, Given.DefaultLsn, hasWalAdvanced) }))
             .With(view => view with { At = view.At + TimeSpan.FromSeconds(secondsSinceLoss) });

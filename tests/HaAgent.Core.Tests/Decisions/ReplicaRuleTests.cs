@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Reasons;
@@ -116,7 +117,7 @@ public class ReplicaRuleTests
         var behind = Given
             .Replica("c")
             .Running(inRecovery: true, DefaultLsn - 1)
-            .WithLeaderLost(byExpiry: false)
+            .WithLeaderLost(LockEndCause.Released)
             .WithPeer("b", DefaultLsn - 2);
         behind.WithUnreachablePeer("a").AssertDecision<Decision.Wait>(ReasonId.BehindReleasedLeader);
         behind
@@ -169,7 +170,7 @@ public class ReplicaRuleTests
         var given = Given
             .Replica("a")
             .WithFailoverRequest("a", "")
-            .WithLeaderLost(byExpiry: true)
+            .WithLeaderLost(LockEndCause.Expired)
             .WithUnreachablePeer("c")
             .WithState(s => s.With(new() { RenewAt = default }));
         given.WithPeer("b", DefaultLsn).AssertDecision<Decision.Wait>(ReasonId.YieldingToRequestedCandidate);

@@ -20,7 +20,7 @@ internal sealed class ObservedNode
 
     public ObservedNode(Given given)
     {
-        View = given.WithCluster(c => c with { Mark = new(ClusterId: 7, Revision: 100) });
+        View = given.WithCluster(c => c with { Mark = new(ClusterId: 7, Version: new(100)) });
         WithDirectory(d => d with { CopyId = "first" });
     }
 

@@ -27,6 +27,8 @@ internal sealed class RefusingDcs(bool isUnavailable) : IDcs
     /// <summary>The expected version of each write; null for an unconditional write.</summary>
     public List<DcsVersion?> ExpectedVersions { get; } = [];
 
+    public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
     public IReadOnlyList<string> Notices => [];
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
@@ -149,7 +151,7 @@ internal sealed class InheritedDeadlineGuard(Instant? deadline) : ILeaseGuard
 
     public GuardReading Latest => GuardReading.Watching;
 
-    public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId) => true;
+    public bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId) => true;
 
     public bool TryDisarm(bool requireNoServerProcesses) => true;
 

@@ -52,6 +52,8 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     /// <summary>The member record that the node last wrote.</summary>
     public JsonObject? OwnMemberRecord { get; private set; }
 
+    public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
     public IReadOnlyList<string> Notices => [];
 
     public DcsReading Latest =>
@@ -214,7 +216,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
         var lease = Lease();
         _leaderKey = (self, lease.Id);
         LockTtl = lease.Ttl;
-        return new(LeaseOutcome.Held, time.Now, lease.Ttl, "") { LeaseId = lease.Id };
+        return new(LeaseOutcome.Held, time.Now, lease.Ttl, "") { LeaseId = LeaseId.FromNumber(lease.Id) };
     }
 
     private async Task<LeaseResult> SendLeaseRequestAsync(
@@ -267,13 +269,18 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
             History = [],
             Failsafe = Failsafe,
             Leader = GetLockHolder() is { IsNone: false } holder
-                ? new(holder, new(_leaderKey!.Value.Lease), _leaderKey.Value.Lease, _leaderKey.Value.Lease)
+                ? new(
+                    holder,
+                    new(_leaderKey!.Value.Lease),
+                    LeaseId.FromNumber(_leaderKey.Value.Lease),
+                    new(_leaderKey.Value.Lease)
+                )
                 : null,
             Members =
             [
                 .. _members
                     .Values.Where(m => m.Lease == 0 || _leaseExpiries[m.Lease] > time.Now)
-                    .Select(m => m.Member with { LeaseId = m.Lease }),
+                    .Select(m => m.Member with { LeaseId = LeaseId.FromNumber(m.Lease) }),
             ],
         };
 }

@@ -145,7 +145,7 @@ internal sealed class DeadlineRecordingGuard(Instant? inheritedDeadline) : ILeas
     /// <summary>When the guard would stop the server; <see cref="Instant.Never"/> while it is disarmed.</summary>
     public Instant FiresAt { get; private set; } = Instant.Never;
 
-    public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
+    public bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId)
     {
         FiresAt = deadline;
         return true;

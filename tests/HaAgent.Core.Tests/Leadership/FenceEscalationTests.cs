@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Tests.Fakes;
@@ -44,7 +45,7 @@ public class FenceEscalationTests
 
         public GuardReading Latest => GuardReading.Watching;
 
-        public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId) => true;
+        public bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId) => true;
 
         public bool TryDisarm(bool requireNoServerProcesses)
         {

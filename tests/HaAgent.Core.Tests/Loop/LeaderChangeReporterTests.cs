@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Tests.Fakes;
 
@@ -12,7 +13,7 @@ public sealed class LeaderChangeReporterTests : IDisposable
     [Fact]
     public void WarnsOnceWhoseLeaseExpired_ThenAboutFailover()
     {
-        Report(byExpiry: true, successor: "b");
+        Report(LockEndCause.Expired, successor: "b");
         Assert.Equal(
             [
                 "Warning 2014: The lease of the leader a has expired or was revoked",
@@ -27,7 +28,7 @@ public sealed class LeaderChangeReporterTests : IDisposable
     [InlineData("c")]
     public void DoesNotWarn_WhenLockIsReleased(string successor)
     {
-        Report(byExpiry: false, successor);
+        Report(LockEndCause.Released, successor);
         Assert.Equal(
             [
                 "Information 2015: The leader a has released the leader lock",
@@ -40,16 +41,16 @@ public sealed class LeaderChangeReporterTests : IDisposable
     [Fact]
     public void ReportsNoFailover_WhenSameLeaderReturns()
     {
-        Report(byExpiry: true, successor: "a");
+        Report(LockEndCause.Expired, successor: "a");
         Assert.StartsWith("Warning 2014", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
-    private void Report(bool byExpiry, string successor)
+    private void Report(LockEndCause cause, string successor)
     {
         var reporter = new LeaderChangeReporter(_log);
         reporter.Report(Given.Replica().WithLeader("a"));
-        reporter.Report(Given.Replica().WithLeaderLost(byExpiry));
-        reporter.Report(Given.Replica().WithLeaderLost(byExpiry));
+        reporter.Report(Given.Replica().WithLeaderLost(cause));
+        reporter.Report(Given.Replica().WithLeaderLost(cause));
         reporter.Report(Given.Replica().WithLeader(successor));
         reporter.Report(Given.Replica().WithLeader(successor));
     }

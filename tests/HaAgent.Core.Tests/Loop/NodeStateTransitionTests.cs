@@ -15,18 +15,15 @@ public class NodeStateTransitionTests
 {
     private static readonly Instant Later = Given.Now + TimeSpan.FromSeconds(1);
 
-    [Fact]
-    public void DetectsExpiry_WhenMemberKeyDisappearsWithLeaderKey()
+    /// <summary>The former leader's member key exists in each case, so only the report can supply the cause.</summary>
+    [Theory]
+    [InlineData(LockEndCause.Expired)]
+    [InlineData(LockEndCause.Released)]
+    [InlineData(LockEndCause.Unknown)]
+    public void TakesCauseOfLeaderLossFromBackend(LockEndCause cause)
     {
-        var loss = StateAfter
-            .Readings(
-                Given
-                    .Replica()
-                    .WithoutLeader()
-                    .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
-            )
-            .Dcs.Loss;
-        Assert.Equal((new NodeName("a"), true), (loss!.Leader, loss.ByExpiry));
+        var loss = StateAfter.Readings(Given.Replica().WithVanishedLock(cause)).Dcs.Loss;
+        Assert.Equal((new NodeName("a"), cause), (loss!.Leader, loss.Cause));
     }
 
     [Fact]
@@ -97,8 +94,11 @@ public class NodeStateTransitionTests
     }
 
     [Fact]
-    public void DetectsRelease_WhenOnlyLeaderKeyDisappears() =>
-        Assert.False(StateAfter.Readings(Given.Replica().WithoutLeader()).Dcs.Loss!.ByExpiry);
+    public void CauseOfLeaderLossIsUnknown_WhenBackendReportsAnotherLeader() =>
+        Assert.Equal(
+            LockEndCause.Unknown,
+            StateAfter.Readings(Given.Replica().WithLeader("c").WithoutLeader()).Dcs.Loss!.Cause
+        );
 
     [Theory]
     [InlineData(5, true)]
@@ -109,8 +109,7 @@ public class NodeStateTransitionTests
     {
         var given = Given
             .Replica()
-            .WithoutLeader()
-            .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
+            .WithVanishedLock(LockEndCause.Expired)
             .WithState(s => s.With(new() { LeaderActiveAt = Given.Now - TimeSpan.FromSeconds(secondsAgo) }));
         Assert.Equal(early, StateAfter.Readings(given).Dcs.Loss!.ExpiredEarly);
     }

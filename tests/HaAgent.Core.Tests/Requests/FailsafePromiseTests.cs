@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Effects;
 using HaAgent.Core.Leadership;
@@ -154,24 +155,16 @@ public class FailsafePromiseTests
     [Fact]
     public void Ends_WhenLeaderReleasesLock()
     {
-        var withLeader = Given
-            .Replica()
-            .WithFailsafeMode("a", "b")
-            .WithFailsafePromise(Ttl)
-            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { LeaseId = 77 })] });
+        var withLeader = Given.Replica().WithFailsafeMode("a", "b").WithFailsafePromise(Ttl);
         var observed = StateAfter.Readings(withLeader);
-        var released = StateAfter.Readings(withLeader.Copy().WithState(_ => observed).WithoutLeader());
-        Assert.Null(released.Failsafe.Promise);
+        FailsafePromise? GetPromise(LockEndCause cause, bool isLeaseAlive) =>
+            StateAfter
+                .Readings(withLeader.Copy().WithState(_ => observed).WithVanishedLock(cause, isLeaseAlive))
+                .Failsafe.Promise;
 
-        // The lease has expired, which also removes the leader's member key.
-        var expired = StateAfter.Readings(
-            withLeader
-                .Copy()
-                .WithState(_ => observed)
-                .WithoutLeader()
-                .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
-        );
-        Assert.NotNull(expired.Failsafe.Promise);
+        Assert.Null(GetPromise(LockEndCause.Released, isLeaseAlive: true));
+        Assert.NotNull(GetPromise(LockEndCause.Released, isLeaseAlive: false));
+        Assert.NotNull(GetPromise(LockEndCause.Expired, isLeaseAlive: false));
     }
 
     [Fact]

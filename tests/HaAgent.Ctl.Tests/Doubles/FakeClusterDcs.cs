@@ -1,11 +1,12 @@
 using HaAgent.Core.Cluster;
-using HaAgent.Ctl.DcsAccess;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>An in-memory DCS for one cluster, with key revisions as in etcd.</summary>
-internal sealed class FakeClusterDcs : IClusterDcs
+internal sealed class FakeClusterDcs : IOperatorDcs
 {
     private readonly Dictionary<string, (string Value, long Revision)> _keys = [];
     private readonly Queue<Action<FakeClusterDcs>> _changesBeforeRead = [];
@@ -37,6 +38,10 @@ internal sealed class FakeClusterDcs : IClusterDcs
     /// <summary>Called before each conditional write, to simulate a concurrent change.</summary>
     public Action<FakeClusterDcs>? BeforeWrite { get; set; }
 
+    public string Name => "etcd";
+    public string Address => "memory";
+    public string LastFailure => "";
+
     public int Reads { get; private set; }
     public int Writes { get; private set; }
 
@@ -45,7 +50,7 @@ internal sealed class FakeClusterDcs : IClusterDcs
     /// </summary>
     public void QueueChangeBeforeRead(Action<FakeClusterDcs> change) => _changesBeforeRead.Enqueue(change);
 
-    public Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
+    public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken)
     {
         if (_changesBeforeRead.TryDequeue(out var change))
         {
@@ -53,44 +58,35 @@ internal sealed class FakeClusterDcs : IClusterDcs
         }
 
         Reads++;
-        return Task.FromResult(
-            ClusterStateParser.Parse(
-                _keys.Select(key => (key.Key, key.Value.Value, key.Value.Revision, key.Value.Revision, Lease: 1L))
-            )
+        var cluster = ClusterStateParser.Parse(
+            _keys.Select(key => (key.Key, key.Value.Value, key.Value.Revision, key.Value.Revision, Lease: 1L))
         );
+        return Task.FromResult<DcsReading>(new DcsReading.Available(cluster, Instant.Zero));
     }
 
-    public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken cancellationToken)
-    {
-        if (FailoverOutcome is { } outcome)
-        {
-            return Task.FromResult(outcome);
-        }
-
-        return StoreAsync("failover", json);
-    }
-
-    public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken cancellationToken)
-    {
-        BeforeWrite?.Invoke(this);
-        return _keys.GetValueOrDefault("failover").Revision == expected.Value
-            ? StoreAsync("failover", "{}")
-            : Task.FromResult(WriteOutcome.Conflict);
-    }
-
-    public Task<WriteOutcome> WriteRecreatedSlotsAsync(
-        string json,
-        DcsVersion expected,
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant deadline,
         CancellationToken cancellationToken
     )
     {
+        var key = new DcsKeys("", "demo").GetPath(record)["/demo/".Length..];
+        if (expected is null)
+        {
+            return record == DcsRecord.Failover && FailoverOutcome is { } outcome
+                ? Task.FromResult(outcome)
+                : StoreAsync(key, value);
+        }
+
         BeforeWrite?.Invoke(this);
-        return _keys.GetValueOrDefault("haagent/recreated_slots").Revision == expected.Value
-            ? StoreAsync("haagent/recreated_slots", json)
+        return new DcsVersion(_keys.GetValueOrDefault(key).Revision) == expected
+            ? StoreAsync(key, value)
             : Task.FromResult(WriteOutcome.Conflict);
     }
 
-    public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken)
+    public Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken)
     {
         if (DeleteOutcome == WriteOutcome.Written)
         {
@@ -98,14 +94,6 @@ internal sealed class FakeClusterDcs : IClusterDcs
         }
 
         return Task.FromResult(DeleteOutcome);
-    }
-
-    public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken cancellationToken)
-    {
-        BeforeWrite?.Invoke(this);
-        return _keys.GetValueOrDefault("config").Revision == expected.Value
-            ? StoreAsync("config", json)
-            : Task.FromResult(WriteOutcome.Conflict);
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

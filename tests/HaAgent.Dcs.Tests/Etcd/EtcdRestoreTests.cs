@@ -55,7 +55,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
 
         var restored = await WaitForNextEpochAsync(agent, before);
         Assert.Equal("b", restored.LeaderName.Value);
-        Assert.True(restored.Mark.Revision < before.Mark.Revision);
+        Assert.True(restored.Mark.Version.IsOlderThan(before.Mark.Version));
         Assert.Equal(newClusterId, restored.Mark.ClusterId != before.Mark.ClusterId);
         Assert.NotEqual(before.Leader!.LeaseId, (await ReclaimAsync(agent)).LeaseId);
         Assert.Equal(restored.Epoch, agent.State.Epoch);

@@ -175,7 +175,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     [Fact]
     public async Task LosesLockAndRejoins_WhenLeaseIsRevoked()
     {
-        await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", _agent.State.Leader!.LeaseId.ToString("x"));
+        await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", _agent.State.Leader!.LeaseId.ToString());
         await Eventually.HoldsAsync(
             "the leader to be notified",
             EtcdTestAgent.WaitTimeout,
@@ -203,7 +203,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     {
         await _observer.WriteMemberAsync("""{"state":"running","role":"replica"}""");
         var lease = _observer.State.FindMember(new NodeName("b"))!.LeaseId;
-        await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", lease.ToString("x"));
+        await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", lease.ToString());
         await Eventually.HoldsAsync(
             "the member key to be deleted",
             EtcdTestAgent.WaitTimeout,
@@ -242,11 +242,11 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     [Fact]
     public async Task MovesLeaderKeyToNewLease_WhenTtlChanges()
     {
-        var created = _agent.State.Leader!.CreateRevision;
+        var created = _agent.State.Leader!.FirstVersion;
         _agent.Dcs.Configure(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(5));
         var renewed = await _agent.RenewAsync();
         Assert.Equal((LeaseOutcome.Held, TimeSpan.FromSeconds(20)), (renewed.Outcome, renewed.GuaranteedFor));
-        Assert.Equal((created, renewed.LeaseId), (_agent.State.Leader!.CreateRevision, _agent.State.Leader!.LeaseId));
+        Assert.Equal((created, renewed.LeaseId), (_agent.State.Leader!.FirstVersion, _agent.State.Leader!.LeaseId));
         Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("""{"state":"running"}"""));
         Assert.Equal(renewed.LeaseId, _agent.State.FindMember(new NodeName("a"))!.LeaseId);
     }

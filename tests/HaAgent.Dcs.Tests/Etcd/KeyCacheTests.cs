@@ -82,5 +82,5 @@ public sealed class KeyCacheTests
     }
 
     private static StoredKey Key(string name, string value, long revision) =>
-        new(name, value, revision, revision, Lease: 1);
+        new(name, value, revision, revision, LeaseId.FromNumber(1));
 }

@@ -92,7 +92,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         var write = await delayedClient.TransactAsync(
             EtcdChannelKind.Lease,
             Leader,
-            EtcdRequests.DeleteIfValueAndLease(Leader, "a", before.LeaseId),
+            EtcdRequests.DeleteIfValueAndLease(Leader, "a", before.LeaseId.ToNumber()),
             EtcdRetryMode.UntilDeadline,
             _ => false,
             _agent.Deadline,
@@ -135,11 +135,10 @@ public sealed class LostReplyTests : IAsyncLifetime
         const string Leader = "/service/batman/leader";
         var before = await _agent.AcquireAsync();
         var tenure = new LeaderTenure(
-            before.LeaseId,
-            ((DcsReading.Available)await _observer.Dcs.ReadFreshAsync(_observer.Deadline, EtcdTestAgent.Cancellation))
-                .Cluster
-                .Leader!
-                .CreateRevision
+            before.LeaseId.ToNumber(),
+            (
+                (DcsReading.Available)await _observer.Dcs.ReadFreshAsync(_observer.Deadline, EtcdTestAgent.Cancellation)
+            ).Cluster.Leader!.FirstVersion.ToNumber()
         );
         await _agent.ReleaseAsync();
         Assert.Equal(LeaseOutcome.Held, (await _observer.AcquireAsync()).Outcome);
@@ -154,7 +153,10 @@ public sealed class LostReplyTests : IAsyncLifetime
         )
             .Cluster
             .Leader!;
-        Assert.Equal(WriteOutcome.Written, await WriteAsync(new LeaderTenure(now.LeaseId, now.CreateRevision)));
+        Assert.Equal(
+            WriteOutcome.Written,
+            await WriteAsync(new LeaderTenure(now.LeaseId.ToNumber(), now.FirstVersion.ToNumber()))
+        );
 
         async Task<WriteOutcome> WriteAsync(LeaderTenure expectedTenure) =>
             (

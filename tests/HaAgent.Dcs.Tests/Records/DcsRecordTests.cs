@@ -353,14 +353,20 @@ public sealed class DcsRecordTests
     [Fact]
     public void ReparsesMember_WhenValueRevisionOrLeaseChanges()
     {
-        var key = new StoredKey("members/a", """{"state":"running"}""", ModRevision: 7, CreateRevision: 5, Lease: 1);
+        var key = new StoredKey(
+            "members/a",
+            """{"state":"running"}""",
+            ModRevision: 7,
+            CreateRevision: 5,
+            LeaseId.FromNumber(1)
+        );
         var previous = ClusterStateParser.Parse([key]);
         Member Reparse(StoredKey now) => Assert.Single(ClusterStateParser.Parse([now], previous).Members);
 
         Assert.Same(previous.Members[0], Reparse(key));
         Assert.Equal(PostgresState.Stopped, Reparse(key with { Value = """{"state":"stopped"}""" }).State);
         Assert.Equal(new DcsVersion(8), Reparse(key with { ModRevision = 8 }).KeyVersion);
-        Assert.Equal(2, Reparse(key with { Lease = 2 }).LeaseId);
+        Assert.Equal(LeaseId.FromNumber(2), Reparse(key with { Lease = LeaseId.FromNumber(2) }).LeaseId);
     }
 
     private static Member ParseMember(string value) => Assert.Single(Parse(("members/a", value)).Members);

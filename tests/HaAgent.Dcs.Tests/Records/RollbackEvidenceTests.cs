@@ -55,7 +55,7 @@ public sealed class RollbackEvidenceTests
     [InlineData("failover", 0)]
     [InlineData("members/a", 0)]
     public void MarkCountsOnlyPermanentKeys(string key, long revision) =>
-        Assert.Equal(revision, Parse(key, "{}").Mark.Revision);
+        Assert.Equal(revision, Parse(key, "{}").Mark.Version.ToNumber());
 
     [Theory]
     [InlineData("same", 7, 5, false)]
@@ -66,9 +66,9 @@ public sealed class RollbackEvidenceTests
     [InlineData("older key, rewritten", 8, 3, true)]
     public void ComparesKeys_WhenGlobalRevisionIsHigher(string value, long modified, long created, bool isRolledBack)
     {
-        var cached = new KeyCacheSnapshot(Epoch: 0, Revision: 7, [new("status", "same", 7, 5, Lease: 0)]);
+        var cached = new KeyCacheSnapshot(Epoch: 0, Revision: 7, [new("status", "same", 7, 5, LeaseId.None)]);
         var read = new PrefixReadResult(
-            [new("status", value, modified, created, Lease: 0)],
+            [new("status", value, modified, created, LeaseId.None)],
             new Etcdserverpb.ResponseHeader { Revision = 1000 }
         );
         Assert.Equal(isRolledBack, cached.IsNewerThan(read));
@@ -77,17 +77,17 @@ public sealed class RollbackEvidenceTests
     [Fact]
     public void WakesLoop_WhenOnlyEpochOrMarkChanges()
     {
-        var key = new StoredKey("sync", "{}", 7, 5, Lease: 0);
+        var key = new StoredKey("sync", "{}", 7, 5, LeaseId.None);
         var cache = new KeyCache(new NodeName("a"));
         cache.Rebuild([key], 7, epoch: 0, clusterId: 1);
-        Assert.Equal(new DcsMark(1, 7), cache.State.Mark);
+        Assert.Equal(new DcsMark(1, new(7)), cache.State.Mark);
         var wakes = 0;
         cache.Changed += _ => wakes++;
 
         cache.Rebuild([key], 7, epoch: 1, clusterId: 2);
-        Assert.Equal((1, 1L, new DcsMark(2, 7)), (wakes, cache.State.Epoch, cache.State.Mark));
+        Assert.Equal((1, 1L, new DcsMark(2, new(7))), (wakes, cache.State.Epoch, cache.State.Mark));
         cache.ApplyEvents([("sync", 8, key with { ModRevision = 8 })]);
-        Assert.Equal((2, new DcsMark(2, 8)), (wakes, cache.State.Mark));
+        Assert.Equal((2, new DcsMark(2, new(8))), (wakes, cache.State.Mark));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class RollbackEvidenceTests
     {
         var cache = new KeyCache(new NodeName("a"));
         cache.Rebuild([], 2, epoch: 1);
-        cache.Rebuild([new("leader", "b", 70, 70, Lease: 1)], 70, epoch: 0);
+        cache.Rebuild([new("leader", "b", 70, 70, LeaseId.FromNumber(1))], 70, epoch: 0);
         Assert.True(cache.State.IsUnlocked);
     }
 

@@ -17,6 +17,8 @@ internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool
 {
     public DcsReading Latest => inner.Latest;
 
+    public LeaseTerms LeaseTerms => inner.LeaseTerms;
+
     public IReadOnlyList<string> Notices => inner.Notices;
 
     public event Action<DcsChange>? Changed

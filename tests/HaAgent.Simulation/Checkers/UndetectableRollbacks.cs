@@ -58,7 +58,11 @@ internal sealed class UndetectableRollbacks(
         _isDcsRepairPending = true;
         foreach (var node in cluster.Nodes)
         {
-            if (node.RecordFile.Saved is not { } record || record.Dcs.Revision <= revision || !HasLastSync(record))
+            if (
+                node.RecordFile.Saved is not { } record
+                || record.Dcs.Version.ToNumber() <= revision
+                || !HasLastSync(record)
+            )
             {
                 _staleNodes.Add(node);
             }

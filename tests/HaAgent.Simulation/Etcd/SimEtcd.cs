@@ -5,6 +5,7 @@ using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 using HaAgent.Simulation.Kernel;
+using LeaseId = HaAgent.Core.Cluster.LeaseId;
 
 namespace HaAgent.Simulation.Etcd;
 
@@ -147,14 +148,14 @@ internal sealed class SimEtcd
     /// <summary>Returns the committed value of the key with this full path, or null if it does not exist.</summary>
     public StoredKey? Find(string path) =>
         Keyspace.Find(path) is { } key
-            ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease)
+            ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, LeaseId.FromNumber(key.Lease))
             : null;
 
     /// <summary>Returns the value of the leader key under a prefix such as <c>/service/batman/</c>, or null.</summary>
     public string? FindLeaderName(string prefix) => Find(JoinPath(prefix, DcsKeys.Leader))?.Value;
 
     /// <summary>Returns the lease id of the leader key, or 0 if the key is missing or has no lease.</summary>
-    public long GetLeaderLeaseId(string prefix) => Find(JoinPath(prefix, DcsKeys.Leader))?.Lease ?? 0;
+    public long GetLeaderLeaseId(string prefix) => Find(JoinPath(prefix, DcsKeys.Leader))?.Lease.ToNumber() ?? 0;
 
     /// <summary>Returns true if the two members can reach each other in both directions.</summary>
     internal bool AreLinked(SimEtcdMember a, SimEtcdMember b) => Reaches(a, b) && Reaches(b, a);

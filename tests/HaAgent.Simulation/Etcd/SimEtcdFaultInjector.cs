@@ -124,8 +124,10 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
 
     /// <summary>Revokes the lease of a key before it expires (etcd-io/etcd#15247).</summary>
     public bool RevokeLeaseEarly(string path) =>
-        cluster.Find(path) is { Lease: not 0 } key
-        && ProposeAsOperator(new(SimCommandKind.Revoke, null, new(KeyChangeCause.EarlyRevoke, ""), key.Lease));
+        cluster.Find(path) is { Lease.IsNone: false } key
+        && ProposeAsOperator(
+            new(SimCommandKind.Revoke, null, new(KeyChangeCause.EarlyRevoke, ""), key.Lease.ToNumber())
+        );
 
     /// <summary>
     /// Partitions a member from the other members but not from its clients. The member keeps serving its old state and

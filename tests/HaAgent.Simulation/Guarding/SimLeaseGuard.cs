@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Guard.Deadlines;
@@ -53,10 +54,12 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         }
     }
 
-    public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
+    public bool TryArm(Instant deadline, Instant leaseEnd, LeaseId leaseId)
     {
         var margin = leaseEnd - deadline;
-        if (!_guard.TryArm(deadline.Ticks, margin > MinMargin ? margin : MinMargin, leaseEnd.Ticks, leaseId))
+        if (
+            !_guard.TryArm(deadline.Ticks, margin > MinMargin ? margin : MinMargin, leaseEnd.Ticks, leaseId.Fingerprint)
+        )
         {
             return false;
         }

@@ -1,4 +1,5 @@
 using HaAgent.Configuration.Local;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Guarding;
 using HaAgent.ProcessOptions;
@@ -33,7 +34,7 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
     public async Task ArmsAndDisarmsDeviceWithGuard()
     {
         using var guard = Open();
-        Assert.True(guard.TryArm(Now + Ttl - TimeSpan.FromSeconds(1), Now + Ttl, leaseId: 7));
+        Assert.True(guard.TryArm(Now + Ttl - TimeSpan.FromSeconds(1), Now + Ttl, LeaseId.FromNumber(7)));
         Assert.True(guard.Latest.IsWatchdogActive);
         Assert.StartsWith("Ctimeout=1", _device.ReadCommands(), StringComparison.Ordinal);
         await WaitForCommandAsync("Ctimeout=1"); // The keepalive thread shortens the timeout.
@@ -47,7 +48,7 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
     {
         using (var killed = Open())
         {
-            Assert.True(killed.TryArm(Now + Ttl, Now + Ttl, leaseId: 7));
+            Assert.True(killed.TryArm(Now + Ttl, Now + Ttl, LeaseId.FromNumber(7)));
         }
 
         Assert.DoesNotContain("V", _device.ReadCommands(), StringComparison.Ordinal);

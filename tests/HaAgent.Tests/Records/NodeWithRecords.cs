@@ -103,7 +103,13 @@ internal sealed class NodeWithRecords
 
     public NodeWithRecords Put(string key, string value, long lease = 1)
     {
-        _keys[key] = new(key, value, ++_revision, _keys.GetValueOrDefault(key)?.CreateRevision ?? _revision, lease);
+        _keys[key] = new(
+            key,
+            value,
+            ++_revision,
+            _keys.GetValueOrDefault(key)?.CreateRevision ?? _revision,
+            LeaseId.FromNumber(lease)
+        );
         return this;
     }
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Startup;
 using HaAgent.Testing;
@@ -89,7 +89,7 @@ public sealed class DuplicateNameCheckTests : IDisposable
         {
             Name = NodeStatusBuilder.Self,
             ApiUrl = $"{scheme}://127.0.0.1:{port}/patroni",
-            LeaseId = 7,
+            LeaseId = LeaseId.FromNumber(7),
         };
         var dcs = new RestFakeDcs
         {
@@ -132,12 +132,9 @@ public sealed class DuplicateNameCheckTests : IDisposable
     {
         public bool IsNameUnverified { get; set; }
 
-        public void InheritLeases(IEnumerable<long> leases) => IsNameUnverified = false;
+        public void InheritLeases(IEnumerable<LeaseId> leases) => IsNameUnverified = false;
 
-        public Task<LeaseTimeToLive?> ReadTimeToLiveAsync(
-            long lease,
-            Instant deadline,
-            CancellationToken cancellationToken
-        ) => Task.FromResult<LeaseTimeToLive?>(null);
+        public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
+            Task.FromResult(false);
     }
 }

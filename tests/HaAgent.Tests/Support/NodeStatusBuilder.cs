@@ -141,7 +141,7 @@ internal static class NodeStatusBuilder
         {
             Initialize = "7710413840860529352",
             Config = new("{\"ttl\":30}", new(7)),
-            Leader = leader.IsNone ? null : new(leader, new(9), 77, 5),
+            Leader = leader.IsNone ? null : new(leader, new(9), LeaseId.FromNumber(77), new(5)),
             Status = ClusterStatus.Empty with { Optime = new(0x4000060) },
         };
 

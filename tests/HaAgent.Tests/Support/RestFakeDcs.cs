@@ -44,6 +44,8 @@ internal sealed class RestFakeDcs : IDcs
 
     public event Action<DcsChange>? Changed;
 
+    public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
     public IReadOnlyList<string> Notices => [];
 
     public void SetConfig(string json) => Cluster = Cluster with { Config = new(json, new(++_version)) };

@@ -33,7 +33,7 @@ internal sealed class KeyCache(NodeName self)
     /// The IDs of all leases that this node's member key was ever seen attached to, regardless of which process wrote
     /// the key.
     /// </summary>
-    private readonly HashSet<long> _memberLeases = [];
+    private readonly HashSet<LeaseId> _memberLeases = [];
 
     private long _epoch = NoEpoch;
     private ulong _clusterId;
@@ -77,7 +77,7 @@ internal sealed class KeyCache(NodeName self)
     /// Returns whether this node's member key was ever seen attached to the lease, even if the key has since been
     /// overwritten.
     /// </summary>
-    public bool WasMemberKeyAttachedTo(long lease)
+    public bool WasMemberKeyAttachedTo(LeaseId lease)
     {
         lock (_lock)
         {
@@ -243,7 +243,7 @@ internal sealed class KeyCache(NodeName self)
 
         var hasNewValue = before?.Value != after?.Value;
         var hasNewIdentity = before?.CreateRevision != after?.CreateRevision || before?.Lease != after?.Lease;
-        var isOwnLeasedMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
+        var isOwnLeasedMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease.IsNone: false };
         return name switch
         {
             // A recreated key or a different lease means a new leader, even if the key still contains the same member

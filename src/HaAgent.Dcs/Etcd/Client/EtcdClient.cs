@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>
-/// Reads and writes the keys of one cluster in etcd. <c>haagentctl</c> uses this class directly. The agent uses it
-/// through <see cref="EtcdDcs"/>, which adds a lease and a watch.
+/// Reads and writes the keys of one cluster in etcd. <c>haagentctl</c> uses it through
+/// <see cref="EtcdOperatorDcs"/>, and the agent through <see cref="EtcdDcs"/>, which adds a lease and a watch.
 /// </summary>
 /// <remarks>
 /// The client does no background work, and all reads are linearizable. Every call returns by its deadline. Network and
@@ -171,7 +171,7 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             expected is { } version
-                ? EtcdRequests.SetIfModRevision(_keys.GetPath(record), value, version.Value)
+                ? EtcdRequests.SetIfModRevision(_keys.GetPath(record), value, version.ToNumber())
                 : EtcdRequests.Set(_keys.GetPath(record), value, lease: 0),
             key => key?.Value == value,
             deadline,
@@ -187,7 +187,7 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             expected is { } version
-                ? EtcdRequests.DeleteIfModRevision(_keys.GetPath(record), version.Value)
+                ? EtcdRequests.DeleteIfModRevision(_keys.GetPath(record), version.ToNumber())
                 : EtcdRequests.Delete(_keys.GetPath(record)),
             key => key is null,
             deadline,
@@ -213,7 +213,7 @@ public sealed class EtcdClient : IDisposable
             EtcdRequests.SetAsLeader(
                 _keys.GetPath(record),
                 value,
-                expected.Value,
+                expected.ToNumber(),
                 _keys.LeaderPath,
                 self.Value,
                 tenure

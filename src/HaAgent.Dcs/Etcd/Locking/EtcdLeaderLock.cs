@@ -3,6 +3,7 @@ using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
@@ -49,7 +50,7 @@ internal sealed class EtcdLeaderLock(
     private long? _createRevision;
 
     /// <summary>The leases to which this process has attached the leader key, or has tried to.</summary>
-    private readonly HashSet<long> _ownLeases = [];
+    private readonly HashSet<LeaseId> _ownLeases = [];
 
     /// <summary>
     /// Whether this process has ever held the lock. If so, a leader key that is attached to an unknown lease cannot
@@ -63,7 +64,7 @@ internal sealed class EtcdLeaderLock(
     private volatile bool _isNameUnverified;
 
     /// <summary>The leases of this node's earlier agent processes; null until the name check has finished.</summary>
-    private volatile long[]? _inheritedLeases;
+    private volatile LeaseId[]? _inheritedLeases;
 
     private volatile LeaderTenure? _tenure;
 
@@ -84,7 +85,7 @@ internal sealed class EtcdLeaderLock(
     }
 
     /// <inheritdoc cref="INameConflictDcs.InheritLeases"/>
-    public void InheritLeases(IEnumerable<long> leases)
+    public void InheritLeases(IEnumerable<LeaseId> leases)
     {
         _inheritedLeases = [.. leases];
         _isNameUnverified = false;
@@ -121,7 +122,7 @@ internal sealed class EtcdLeaderLock(
         }
 
         return StartTenureAsync(
-            id => EtcdRequests.SetIfModRevision(_keys.LeaderPath, _self.Value, expectedVersion.Value, id),
+            id => EtcdRequests.SetIfModRevision(_keys.LeaderPath, _self.Value, expectedVersion.ToNumber(), id),
             deadline,
             cancellationToken
         );
@@ -150,7 +151,7 @@ internal sealed class EtcdLeaderLock(
         }
 
         var write = await DeleteLeaderKeyAsync(
-            HasOwnName(cached) ? cached.Lease : lease.Current?.Id ?? 0,
+            HasOwnName(cached) ? cached.Lease.ToNumber() : lease.Current?.Id ?? 0,
             deadline,
             cancellationToken
         );
@@ -162,7 +163,7 @@ internal sealed class EtcdLeaderLock(
             }
 
             // The key has moved to another lease since it was cached, so repeat the deletion with that lease.
-            write = await DeleteLeaderKeyAsync(write.Key.Lease, deadline, cancellationToken);
+            write = await DeleteLeaderKeyAsync(write.Key.Lease.ToNumber(), deadline, cancellationToken);
         }
 
         if (write.Outcome is WriteOutcome.Unknown or WriteOutcome.Denied || HasOwnName(write.Key))
@@ -202,7 +203,7 @@ internal sealed class EtcdLeaderLock(
     /// <summary>Returns whether a key with this node's name may be attached to the lease of another agent.</summary>
     private bool MayBelongToOtherAgent(StoredKey key)
     {
-        if (key.Lease == 0 || _ownLeases.Contains(key.Lease))
+        if (key.Lease.IsNone || _ownLeases.Contains(key.Lease))
         {
             return false;
         }
@@ -229,7 +230,7 @@ internal sealed class EtcdLeaderLock(
     /// That can happen when two agents with the same name start at the same time: both pass the check, because neither
     /// has written a key yet.
     /// </remarks>
-    private bool IsLeaseOfOtherAgent(long leaseId) =>
+    private bool IsLeaseOfOtherAgent(LeaseId leaseId) =>
         _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
 
     private async Task<LeaseResult> RunAsync(
@@ -291,7 +292,7 @@ internal sealed class EtcdLeaderLock(
             );
         }
 
-        if (!HasOwnName(key) || key.Lease == current.Id)
+        if (!HasOwnName(key) || key.Lease == current.LeaseId)
         {
             return EvaluateOwnership(key, current, read.Header);
         }
@@ -301,15 +302,15 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseResult>.Success(
                 _hasEverHeldLock
                     ? LeaseResult.NotHeld(
-                        $"another agent with the same name has moved the leader key to its lease {key.Lease:x}; give each member a unique name"
+                        $"another agent with the same name has moved the leader key to its lease {key.Lease}; give each member a unique name"
                     )
                     : LeaseResult.Unknown(
-                        $"the leader key is attached to lease {key.Lease:x}, which may belong to another agent with the same name"
+                        $"the leader key is attached to lease {key.Lease}, which may belong to another agent with the same name"
                     )
             );
         }
 
-        DcsLog.MovingLeaderKey(log, key.Lease, current.Id);
+        DcsLog.MovingLeaderKey(log, key.Lease.ToNumber(), current.Id);
         return await PutLeaderKeyAsync(
             current,
             id =>
@@ -361,7 +362,7 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseResult>.Success(LeaseResult.Unknown("another agent may have the same name"));
         }
 
-        _ownLeases.Add(current.Id);
+        _ownLeases.Add(current.LeaseId);
         var reply = await _connection.CallAsync(
             EtcdChannelKind.Lease,
             EtcdMethods.Txn,
@@ -435,7 +436,7 @@ internal sealed class EtcdLeaderLock(
         return GrpcReply<LeaseResult>.Success(
             new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
             {
-                LeaseId = current.Id,
+                LeaseId = current.LeaseId,
             }
         );
     }
@@ -448,9 +449,9 @@ internal sealed class EtcdLeaderLock(
             return $"the leader key contains '{PrintableText.Excerpt(key.Value)}'";
         }
 
-        if (key.Lease != current.Id)
+        if (key.Lease != current.LeaseId)
         {
-            return $"the leader key is attached to lease {key.Lease:x}, not to {current.Id:x}";
+            return $"the leader key is attached to lease {key.Lease}, not to {current.Id:x}";
         }
 
         return _createRevision is { } known && key.CreateRevision != known

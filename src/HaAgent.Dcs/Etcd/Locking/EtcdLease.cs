@@ -1,5 +1,6 @@
 using System.Globalization;
 using Etcdserverpb;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
@@ -27,6 +28,8 @@ internal sealed record EtcdLeaseState(
     ulong ClusterId
 )
 {
+    public LeaseId LeaseId => LeaseId.FromNumber(Id);
+
     /// <summary>The <see cref="RaftTermTracker.Epoch"/> at <see cref="SentAt"/>.</summary>
     public long Epoch { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Records;
 using Mvccpb;
 
@@ -71,7 +72,7 @@ internal static class EtcdRequests
     public static TxnRequest ClaimBootstrap(string path, string memberPath, StoredKey member) =>
         Transaction(
             [IsAbsent(path)],
-            [PutOp(path, "", lease: 0), PutOp(memberPath, member.Value, member.Lease), ReadOp(path)],
+            [PutOp(path, "", lease: 0), PutOp(memberPath, member.Value, member.Lease.ToNumber()), ReadOp(path)],
             [ReadOp(path)]
         );
 
@@ -175,7 +176,7 @@ internal static class EtcdRequests
             StoredText.Decode(key.Value.Span),
             key.ModRevision,
             key.CreateRevision,
-            key.Lease
+            LeaseId.FromNumber(key.Lease)
         );
 
     private static TxnResponse? GetNestedResponse(TxnResponse response) =>

@@ -153,7 +153,7 @@ internal static class CrashHandoverExamples
                 .Replica("b")
                 .Running(inRecovery: true, Final)
                 .With(ReplayFarBehind)
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithUnreachablePeer("a", PeerFailure.NoPosition)
                 .WithStandby("c", Final)
         ),

@@ -120,7 +120,12 @@ internal static class RandomViews
         Maybe(random, 3, () => given.WithLeader(Pick(random, "a", "b", "c", "x")));
         Maybe(random, 3, () => given.WithoutLeader());
         Maybe(random, 12, () => given.InStandbyCluster());
-        Maybe(random, 4, () => given.WithLeaderLost(Pick<bool?>(random, true, false, null), random.Next(2) == 0));
+        Maybe(random, 4, () =>
+            given.WithLeaderLost(
+                Pick(random, LockEndCause.Expired, LockEndCause.Released, LockEndCause.Unknown),
+                random.Next(2) == 0
+            )
+        );
         Maybe(random, 3, () => given.WithAuthority(RandomAuthority(random)));
         Maybe(random, 3, () => given.WithState(s => s.With(new() { RenewAt = Given.Now + RandomOffset(random, 20) })));
         Maybe(random, 6, () => given.Paused());
@@ -217,7 +222,7 @@ internal static class RandomViews
         Given
             .Replica("c")
             .Running(inRecovery: true, 0x4FFFFFF)
-            .WithLeaderLost(byExpiry: false)
+            .WithLeaderLost(LockEndCause.Released)
             .WithPeer("b", 0x4FFFFFE)
             .WithUnreachablePeer("a");
 

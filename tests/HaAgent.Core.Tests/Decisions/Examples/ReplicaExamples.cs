@@ -355,7 +355,7 @@ internal static class ReplicaExamples
             Given
                 .Replica("c")
                 .Running(inRecovery: true, DefaultLsn - 1)
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithUnreachablePeer("a")
                 .WithUnreachablePeer("b")
         ),
@@ -365,7 +365,7 @@ internal static class ReplicaExamples
             Given
                 .Replica("c")
                 .WithFailoverRequest("a", "b")
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithUnreachablePeer("a")
                 .WithPeer("b", DefaultLsn)
         ),
@@ -375,7 +375,7 @@ internal static class ReplicaExamples
             Given
                 .Replica("a")
                 .WithFailoverRequest("a", "")
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithPeer("b", DefaultLsn)
                 .WithUnreachablePeer("c")
                 .WithState(s => s.With(new() { RenewAt = default }))
@@ -516,7 +516,7 @@ internal static class ReplicaExamples
             Given
                 .Replica("c")
                 .WithFailoverRequest("a", "b")
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithUnreachablePeer("a")
                 .WithUnreachablePeer("b")
         ),

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
@@ -160,13 +161,13 @@ internal static class StandbyClusterExamples
                 .Replica()
                 .InStandbyCluster()
                 .WithFailoverRequest("a", "b")
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithCluster(c => c with { Status = c.Status with { Optime = new(Given.DefaultLsn.Value + 1000) } })
         ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,
             "The standby leader has released the lock without naming a candidate",
-            Given.Replica().InStandbyCluster().WithFailoverRequest("a", "").WithLeaderLost(byExpiry: false)
+            Given.Replica().InStandbyCluster().WithFailoverRequest("a", "").WithLeaderLost(LockEndCause.Released)
         ),
         Expect<Decision.Wait>(
             ReasonId.LeadingStandbyCluster,

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
@@ -41,7 +42,7 @@ internal static class TakeoverExamples
 
     private static Given AfterCleanStop(Lsn finalLsn, uint finalTimeline = 1, string lastLeader = "a") =>
         WithOptime(Given.Replica().WithSyncStandbys(quorum: 1, "b", "c"), finalLsn, finalTimeline)
-            .WithLeaderLost(byExpiry: false, leader: lastLeader)
+            .WithLeaderLost(LockEndCause.Released, leader: lastLeader)
             .WithUnreachablePeer("a")
             .WithUnreachablePeer("c");
 

@@ -147,7 +147,7 @@ internal static class WriteGateExamples
             ReasonId.PeerIsPrimary,
             "The leader key was deleted in a switchover, and a is still being fenced",
             Candidate()
-                .WithLeaderLost(byExpiry: false)
+                .WithLeaderLost(LockEndCause.Released)
                 .WithFailoverRequest("a", "b")
                 .WithCluster(c =>
                     c with

@@ -8,7 +8,7 @@ namespace HaAgent.Ctl.Tests.DcsAccess;
 /// Runs <c>haagentctl</c> commands against a real etcd. The keys were captured from a three-node cluster.
 /// </summary>
 [Collection(nameof(ConnectTimeoutSensitive))]
-public sealed class EtcdClusterDcsTests : IAsyncLifetime
+public sealed class ClusterDcsTests : IAsyncLifetime
 {
     private const string Config =
         """{"ttl":20,"loop_wait":2,"retry_timeout":4,"maximum_lag_on_failover":1048576,"postgresql":{"use_pg_rewind":true,"use_slots":true,"parameters":{"max_connections":50,"wal_level":"logical"}},"slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}},"failsafe_mode":true,"synchronous_mode":"quorum"}""";

@@ -1,7 +1,11 @@
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Etcd.Locking;
 
-namespace HaAgent.Startup;
+namespace HaAgent.Dcs.Etcd.Locking;
+
+/// <summary>The remaining time of a lease.</summary>
+/// <param name="Remaining">Rounded down to whole seconds; zero or negative if the lease has expired.</param>
+/// <param name="RaftTerm">The Raft term in the response. A new etcd leader restarts the TTL of every lease.</param>
+internal sealed record LeaseTimeToLive(TimeSpan Remaining, ulong RaftTerm);
 
 /// <summary>
 /// Detects that another process is renewing an etcd lease, by observing that the lease's expiry time moves later.

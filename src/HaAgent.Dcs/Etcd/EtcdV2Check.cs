@@ -1,31 +1,20 @@
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.V2;
+using Microsoft.Extensions.Logging;
 
-namespace HaAgent.Startup;
+namespace HaAgent.Dcs.Etcd;
 
 /// <summary>
 /// Prevents this agent from bootstrapping a second cluster beside one that is managed through the etcd v2 API. In
 /// Patroni, a configuration section named <c>etcd</c> selects that API. This agent uses the v3 API, through which v2
 /// keys are not visible.
 /// </summary>
-/// <param name="wasManagedBefore">Whether HaAgent has managed the local PostgreSQL server before.</param>
-/// <remarks>
-/// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
-/// the v2 cluster. By taking it over, the agent would initialize a second cluster in v3 and acquire its leader lock.
-/// <para>
-/// The agent does not wait if HaAgent has managed the server before, that is, if HaAgent started it or a previous agent
-/// process left a fencing deadline for it. Such a server belongs to a v3 cluster and needs the HA loop at once, because
-/// another node may be the leader by now.
-/// </para>
-/// </remarks>
-internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool wasManagedBefore, StartupContext context)
+internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, ILogger log) : IJoinCheck
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
     internal enum Verdict
     {
@@ -33,9 +22,6 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool wasMana
         Wait,
         Refuse,
     }
-
-    /// <summary>Whether the configuration section was written for the v2 API.</summary>
-    public bool IsNeeded => options.SectionName == "etcd";
 
     /// <param name="cluster">The cluster state read through the v3 API; null if that read failed.</param>
     internal static Verdict Evaluate(V2KeysResult v2Keys, ClusterState? cluster) =>
@@ -56,14 +42,11 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool wasMana
             _ => Verdict.Wait,
         };
 
-    /// <summary>Runs the check once.</summary>
-    /// <returns>False if the result is unclear and the caller must retry.</returns>
-    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
-    public async Task<bool> CanProceedAsync(ClusterState? cluster, CancellationToken cancellationToken)
+    public async Task<string?> FindReasonToWaitAsync(ClusterState? cluster, CancellationToken cancellationToken)
     {
         if (cluster is { IsUnlocked: false })
         {
-            return true; // Skip the v2 request, so that an agent that rejoins its cluster is not delayed.
+            return null; // Skip the v2 request, so that an agent that rejoins its cluster is not delayed.
         }
 
         var v2Keys = await dcs.CheckV2KeysAsync(RequestTimeout, cancellationToken);
@@ -73,43 +56,15 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool wasMana
                 throw CreateRefusal(((V2KeysResult.Found)v2Keys).Url);
             case Verdict.Wait:
                 EtcdV2Log.Waiting(
-                    context.Logger,
+                    log,
                     v2Keys is V2KeysResult.Unknown { Reason: var reason }
                         ? reason
                         : $"the v3 API is unavailable: {dcs.LastFailure}"
                 );
-                return false;
+                return "waiting: cannot determine whether this cluster uses the etcd v2 API";
             default:
-                return true;
+                return null;
         }
-    }
-
-    /// <summary>
-    /// Repeats the check until the result is clear, on a node where PostgreSQL is running. Does not touch the server.
-    /// Returns at once if the check is not needed or HaAgent has managed the server before.
-    /// </summary>
-    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
-    public async Task WaitWhileServerRunsAsync(CancellationToken cancellationToken)
-    {
-        while (IsNeeded && !wasManagedBefore)
-        {
-            var reading = await dcs.ReadAsync(Instant.Now(context.Clock) + RequestTimeout, cancellationToken);
-            if (await CanProceedAsync((reading as DcsReading.Available)?.Cluster, cancellationToken))
-            {
-                return;
-            }
-
-            await WaitBeforeRetryAsync(cancellationToken);
-        }
-    }
-
-    public Task WaitBeforeRetryAsync(CancellationToken cancellationToken)
-    {
-        context.Service.ReportProgress(
-            "waiting: cannot determine whether this cluster uses the etcd v2 API",
-            RetryInterval
-        );
-        return Task.Delay(RetryInterval, context.Clock, cancellationToken);
     }
 
     private ConfigurationException CreateRefusal(string url)

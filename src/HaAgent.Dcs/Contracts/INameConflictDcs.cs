@@ -1,11 +1,7 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Etcd.Locking;
-
-/// <summary>The remaining time of a lease.</summary>
-/// <param name="Remaining">Rounded down to whole seconds; zero or negative if the lease has expired.</param>
-/// <param name="RaftTerm">The Raft term in the response. A new etcd leader restarts the TTL of every lease.</param>
-public sealed record LeaseTimeToLive(TimeSpan Remaining, ulong RaftTerm);
+namespace HaAgent.Dcs.Contracts;
 
 /// <summary>
 /// The DCS operations that a starting agent uses to check whether another agent has the same member name.
@@ -23,10 +19,16 @@ public interface INameConflictDcs
     /// <see cref="IsNameUnverified"/>. If this node's member key later appears with a lease that is neither inherited
     /// nor this process's own, that lease is attributed to a second agent with the same name.
     /// </summary>
-    void InheritLeases(IEnumerable<long> leases);
+    void InheritLeases(IEnumerable<LeaseId> leases);
 
-    /// <summary>Reads how long a lease has left, without renewing it.</summary>
-    /// <returns>The remaining time, or null if the request failed. Network errors are not thrown.</returns>
-    /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
-    Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant deadline, CancellationToken cancellationToken);
+    /// <summary>
+    /// Observes another process's lease without renewing it. The caller repeats the call several times a second until
+    /// the result is true or the lease's keys have disappeared. Calls must not overlap.
+    /// </summary>
+    /// <returns>
+    /// True if the observations since the first call prove that a process renews the lease: its expiry time has moved,
+    /// or it has outlived the time at which it would have expired. False if there is no proof yet, or if the request
+    /// failed. Network errors are not thrown.
+    /// </returns>
+    Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken);
 }

@@ -1,18 +1,20 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.V2;
-using HaAgent.Startup;
-using HaAgent.Tests.Support;
 
-namespace HaAgent.Tests.Startup;
+namespace HaAgent.Dcs.Tests.Etcd;
 
 /// <summary>Checks whether an agent may start when its cluster might still use the etcd v2 API.</summary>
 public class EtcdV2CheckTests
 {
     private static readonly V2KeysResult Found = new V2KeysResult.Found("http://a");
     private static readonly V2KeysResult Unclear = new V2KeysResult.Unknown("401");
-    private static readonly ClusterState WithLeader = NodeStatusBuilder.Cluster(NodeStatusBuilder.Other);
-    private static readonly ClusterState Initialized = NodeStatusBuilder.Cluster(NodeName.None);
+    private static readonly ClusterState Initialized = new() { Initialize = "7000000000000000001" };
+    private static readonly ClusterState WithLeader = Initialized with
+    {
+        Leader = new(new NodeName("b"), new(1), LeaseId.FromNumber(1), new(1)),
+    };
 
     [Fact]
     public void RefusesV2Keys_UnlessClusterHasV3Leader()

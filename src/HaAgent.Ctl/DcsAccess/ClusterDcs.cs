@@ -1,0 +1,44 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Ctl.Errors;
+using HaAgent.Dcs.Contracts;
+
+namespace HaAgent.Ctl.DcsAccess;
+
+/// <summary>
+/// A view of one cluster's DCS connection that gives each request a timeout, and turns a failed read into an error
+/// message.
+/// </summary>
+internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncDisposable
+{
+    /// <summary>The timeout of each request. It is long enough to outlast a leader election in the DCS.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    private Instant Deadline => Instant.Now(clock) + RequestTimeout;
+
+    /// <summary>
+    /// Reads a linearizable snapshot of the cluster. The snapshot is empty if the cluster does not exist.
+    /// </summary>
+    /// <exception cref="CtlException">The DCS is unavailable.</exception>
+    public async Task<ClusterState> ReadAsync(CancellationToken cancellationToken) =>
+        await dcs.ReadFreshAsync(Deadline, cancellationToken) is DcsReading.Available available
+            ? available.Cluster
+            : throw new CtlException(
+                $"Cannot read the cluster from {dcs.Name} at {dcs.Address}. "
+                    + $"Check that {dcs.Name} is running, and check the DCS settings (last error: {dcs.LastFailure})."
+            );
+
+    /// <inheritdoc cref="IDcsRecords.WriteAsync"/>
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        CancellationToken cancellationToken
+    ) => dcs.WriteAsync(record, value, expected, Deadline, cancellationToken);
+
+    /// <summary>Deletes all keys of the cluster.</summary>
+    public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken) =>
+        dcs.DeleteClusterAsync(Deadline, cancellationToken);
+
+    public ValueTask DisposeAsync() => dcs.DisposeAsync();
+}

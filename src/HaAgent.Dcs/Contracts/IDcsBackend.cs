@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Contracts;
+
+/// <summary>
+/// One kind of DCS together with the validated settings of its configuration section. An instance holds no connection.
+/// </summary>
+public interface IDcsBackend
+{
+    /// <summary>The product name for messages, such as <c>etcd</c> or <c>Consul</c>.</summary>
+    string Name { get; }
+
+    /// <summary>
+    /// Creates an agent's connection and starts to fill its cache. Does not wait for the DCS to respond.
+    /// </summary>
+    /// <param name="clock">Measures lease deadlines, so it must keep counting while the host is suspended.</param>
+    IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log);
+
+    /// <summary>Creates a connection for <c>haagentctl</c>. It has no lease and does no background work.</summary>
+    IOperatorDcs OpenForOperator(TimeProvider clock);
+
+    /// <summary>
+    /// Checks the protocol and the TLS settings against the running servers, for <c>--validate-config</c>. Changes
+    /// nothing.
+    /// </summary>
+    /// <returns>
+    /// One error for each server that accepts a TCP connection, but fails the handshake. A server that is unreachable
+    /// proves nothing about the settings, and gives no error.
+    /// </returns>
+    Task<ImmutableArray<ConfigurationException>> CheckHandshakeAsync(
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    );
+}

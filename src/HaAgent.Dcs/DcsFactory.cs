@@ -1,0 +1,33 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Etcd.Options;
+
+namespace HaAgent.Dcs;
+
+/// <summary>Chooses the DCS backend for the agent and for <c>haagentctl</c>. No other code names a backend.</summary>
+public static class DcsFactory
+{
+    /// <summary>Validates a DCS section of the configuration and returns its backend. Opens no connection.</summary>
+    /// <param name="sectionName">The name of the section, which selects the backend, such as <c>etcd3</c>.</param>
+    /// <param name="section">The content of the section.</param>
+    /// <param name="scope">The cluster name.</param>
+    /// <param name="namespace">The key prefix; null or empty means <c>service</c>.</param>
+    /// <param name="memberName">This member's name; empty for <c>haagentctl</c>.</param>
+    /// <exception cref="ConfigurationException">
+    /// The DCS is not supported, or a setting is missing, is malformed or refers to an unusable file.
+    /// </exception>
+    public static IDcsBackend Create(
+        string sectionName,
+        JsonObject section,
+        string scope,
+        string? @namespace,
+        string memberName
+    ) =>
+        sectionName switch
+        {
+            "etcd" or "etcd3" => new EtcdBackend(EtcdOptions.Read(section, scope, @namespace, memberName, sectionName)),
+            _ => throw new ConfigurationException(sectionName, null, "is not a DCS that this version supports."),
+        };
+}

@@ -1,0 +1,40 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Dcs.Etcd;
+
+/// <summary>Reads and writes a cluster's keys in etcd v3, without a lease or a watch.</summary>
+internal sealed class EtcdOperatorDcs(EtcdOptions options, TimeProvider clock) : IOperatorDcs
+{
+    private readonly EtcdClient _client = new(options, EtcdTiming.Default, clock, new Random(), NullLogger.Instance);
+
+    public string Name => EtcdBackend.ProductName;
+
+    public string Address => string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority));
+
+    public string LastFailure => _client.LastFailure;
+
+    public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _client.ReadAsync(deadline, cancellationToken);
+
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => _client.WriteAsync(record, value, expected, deadline, cancellationToken);
+
+    public Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _client.DeleteClusterAsync(deadline, cancellationToken);
+
+    public ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        return ValueTask.CompletedTask;
+    }
+}
