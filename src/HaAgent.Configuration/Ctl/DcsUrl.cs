@@ -23,16 +23,20 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     ];
 
     /// <summary>
-    /// The keys for credentials and TLS settings. Their values are kept when the URL replaces a section.
+    /// The keys for credentials, TLS settings and the datacenter. Their values are kept if the URL replaces a section.
     /// </summary>
     private static readonly string[] PreservedKeys =
     [
         "protocol",
+        "scheme",
+        "verify",
         "cacert",
         "cert",
         "key",
         "username",
         .. SecretFiles.GetKeyVariants("password"),
+        .. SecretFiles.GetKeyVariants("token"),
+        "dc",
     ];
 
     /// <summary>
@@ -78,10 +82,10 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             }
         }
 
-        // If the replaced section used TLS, keep TLS. Otherwise the preserved password would be sent in plaintext.
+        // If the replaced section used TLS, keep TLS. Otherwise the preserved secret would be sent in plaintext.
         if (UsesTls(root[Scheme] as JsonObject))
         {
-            section["protocol"] ??= Uri.UriSchemeHttps;
+            section[Scheme == DcsSections.Consul ? "scheme" : "protocol"] = Uri.UriSchemeHttps;
         }
 
         foreach (var name in DcsSections.Known)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -7,6 +8,8 @@ namespace HaAgent.Configuration.Local;
 /// <summary>Finds the configuration section that selects the DCS.</summary>
 public static class DcsSections
 {
+    public const string Consul = "consul";
+
     /// <summary>
     /// The section names of all DCS types that Patroni supports. HaAgent supports only those in
     /// <see cref="Supported"/>.
@@ -22,7 +25,8 @@ public static class DcsSections
         "zookeeper",
     ];
 
-    public static readonly ImmutableArray<string> Supported = ["etcd", "etcd3"];
+    /// <summary>The supported sections. As in Patroni, the first one that is configured is used.</summary>
+    public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3"];
 
     /// <summary>The keys that specify the etcd address, in order of precedence. At least one is required.</summary>
     public static readonly ImmutableArray<string> AddressKeys = ["proxy", "url", "hosts", "host", "srv", "srv_suffix"];
@@ -48,13 +52,14 @@ public static class DcsSections
 
     private static string GetAdvice(JsonObject root)
     {
-        const string HowToConfigure = "add an etcd3 section with hosts, or use --dcs-url etcd3://HOST:2379.";
+        const string HowToConfigure =
+            "add an etcd3 section with hosts or a consul section with host, or use --dcs-url etcd3://HOST:2379 or consul://HOST:8500.";
         var unsupported = Known.Except(Supported).Where(name => root[name] is not null).ToArray();
         if (unsupported.Length > 0)
         {
             var sections = string.Join(" and ", unsupported);
             return $"The configuration uses {sections}, which this version does not support. "
-                + $"Use patronictl for that cluster. If the cluster uses etcd, {HowToConfigure}";
+                + $"Use patronictl for that cluster. If the cluster uses etcd or Consul, {HowToConfigure}";
         }
 
         return Supported.FirstOrDefault(name => root[name] is not null) is { } emptySection
@@ -69,6 +74,15 @@ public static class DcsSections
         return name is not null && root[name] is JsonObject section ? (name, section) : null;
     }
 
+    /// <summary>Returns the dotted path of the secret in a supported section, such as <c>consul.token</c>.</summary>
+    public static string GetSecretPath(string name) => name == Consul ? "consul.token" : $"{name}.password";
+
     /// <summary>Returns whether the section exists and is not empty.</summary>
-    public static bool IsConfigured(JsonObject root, string name) => root[name] is JsonObject { Count: > 0 };
+    /// <remarks>
+    /// Every Consul setting has a default. A <c>consul</c> section without any value, as an empty environment variable
+    /// creates it, must therefore not take precedence over an etcd section.
+    /// </remarks>
+    public static bool IsConfigured(JsonObject root, string name) =>
+        root[name] is JsonObject { Count: > 0 } section
+        && (name != Consul || section.Any(pair => pair.Value is not null && ValueParsers.GetText(pair.Value) != ""));
 }

@@ -44,7 +44,7 @@ internal static class EnvironmentNames
 
     /// <summary>
     /// The suffixes that are accepted after a section name, such as <c>HOSTS</c> in <c>PATRONI_ETCD3_HOSTS</c>, and
-    /// their types. <see cref="FindGenericType"/> adds special cases for the Citus and etcd sections.
+    /// their types. <see cref="FindGenericType"/> adds special cases for the Citus, Consul and etcd sections.
     /// </summary>
     public static readonly FrozenDictionary<string, VariableType> Generic = new (VariableType Type, string Suffixes)[]
     {
@@ -77,6 +77,7 @@ internal static class EnvironmentNames
             ("CITUS", _) => null,
             ("ETCD" or "ETCD3", "USERNAME" or "PASSWORD" or "PASSWORD_FILE" or "PASSWORD_CREDENTIAL") =>
                 VariableType.Text,
+            ("CONSUL", "TOKEN_FILE" or "TOKEN_CREDENTIAL") => VariableType.Text,
             _ => Generic.TryGetValue(suffix, out var type) ? type : null,
         };
 

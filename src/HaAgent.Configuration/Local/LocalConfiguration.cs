@@ -192,6 +192,8 @@ public sealed class LocalConfiguration
     {
         string[] settings =
         [
+            "consul.scheme",
+            "consul.cacert",
             "etcd.protocol",
             "etcd.cacert",
             "etcd3.protocol",

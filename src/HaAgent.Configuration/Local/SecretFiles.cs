@@ -6,8 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// Reads passwords that are kept outside the configuration. Instead of a secret <c>KEY</c>, the configuration can
-/// specify a file in <c>KEY_file</c> or a systemd credential in <c>KEY_credential</c>.
+/// Reads passwords and tokens that are kept outside the configuration. Instead of a secret <c>KEY</c>, the
+/// configuration can specify a file in <c>KEY_file</c> or a systemd credential in <c>KEY_credential</c>.
 /// </summary>
 /// <remarks>See docs/security.md and systemd.exec(5), "Credentials".</remarks>
 public static class SecretFiles
@@ -78,8 +78,10 @@ public static class SecretFiles
             yield return $"{section}.keyfile_password";
         }
 
-        yield return "etcd.password";
-        yield return "etcd3.password";
+        foreach (var section in DcsSections.Supported)
+        {
+            yield return DcsSections.GetSecretPath(section);
+        }
     }
 
     private static void ResolveSecret(
@@ -160,11 +162,11 @@ public static class SecretFiles
         var secret = ReadText(setting, path).TrimStart('\ufeff').TrimEnd('\r', '\n');
         if (secret.Length == 0)
         {
-            throw new ConfigurationException(setting, path, "the file is empty. Write the password into it.");
+            throw new ConfigurationException(setting, path, "the file is empty. Write the secret into it.");
         }
 
         return secret.AsSpan().ContainsAny('\r', '\n', '\0')
-            ? throw new ConfigurationException(setting, path, "the file must contain one line: the password.")
+            ? throw new ConfigurationException(setting, path, "the file must contain one line: the secret.")
             : secret;
     }
 
@@ -180,7 +182,7 @@ public static class SecretFiles
                 : throw new ConfigurationException(
                     setting,
                     path,
-                    "the file is over 4 kB. It must contain only a password."
+                    "the file is over 4 kB. It must contain only the secret."
                 );
         }
         catch (DecoderFallbackException)

@@ -18,6 +18,8 @@ internal static class SettingTree
     [
         "restapi",
         "ctl",
+        "consul",
+        "consul.url",
         "etcd",
         "etcd3",
         "postgresql",
@@ -30,6 +32,7 @@ internal static class SettingTree
     [
         "passw",
         "secret",
+        "consul.token",
         "auth",
         "command",
         "conninfo",

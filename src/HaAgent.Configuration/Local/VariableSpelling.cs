@@ -20,7 +20,26 @@ internal static class VariableSpelling
         "PASSWORD_CREDENTIAL",
     ];
 
-    private static readonly string[] NonEtcdPrefixes = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
+    private static readonly string[] ConsulSuffixes =
+    [
+        "SCHEME",
+        "VERIFY",
+        "CACERT",
+        "CERT",
+        "TOKEN",
+        "TOKEN_FILE",
+        "TOKEN_CREDENTIAL",
+    ];
+
+    private static readonly string[] NonEtcdPrefixes =
+    [
+        "CONSUL_",
+        "RESTAPI_",
+        "CTL_",
+        "SUPERUSER_",
+        "REPLICATION_",
+        "REWIND_",
+    ];
 
     private static readonly string[] EtcdPrefixes = ["ETCD_", "ETCD3_"];
 
@@ -32,6 +51,7 @@ internal static class VariableSpelling
     [
         .. EnvironmentNames.Fixed.Keys.Where(name => FindSectionPrefix(name) is not null).Order(StringComparer.Ordinal),
         .. EtcdPrefixes.SelectMany(sectionPrefix => EtcdSuffixes.Select(suffix => sectionPrefix + suffix)),
+        .. ConsulSuffixes.Select(suffix => "CONSUL_" + suffix),
     ];
 
     /// <summary>
@@ -43,7 +63,8 @@ internal static class VariableSpelling
     {
         var suggestion = KeySpelling.FindIntendedKey(name, Known);
         var sectionPrefix = FindSectionPrefix(suggestion ?? name);
-        if (sectionPrefix is null || (suggestion is null && !KeySpelling.LooksLikeSecuritySetting(name)))
+        string[] extraTerms = sectionPrefix == "CONSUL_" ? ["token"] : [];
+        if (sectionPrefix is null || (suggestion is null && !KeySpelling.LooksLikeSecuritySetting(name, extraTerms)))
         {
             return null;
         }

@@ -47,12 +47,13 @@ internal static class KeySpelling
     /// Returns whether the key is unknown, has a value, and resembles a known key or a security setting. Ignoring such
     /// a key could weaken security.
     /// </summary>
-    public static bool IsSuspicious(string key, JsonNode? value, string[] known)
+    /// <param name="extraTerms">Additional lower-case terms that mark a security setting.</param>
+    public static bool IsSuspicious(string key, JsonNode? value, string[] known, params string[] extraTerms)
     {
         var hasValue = PythonTruth.IsTruthy(value) || StripValue(key) != key;
         return hasValue
             && !known.Contains(key)
-            && (FindIntendedKey(key, known) is not null || LooksLikeSecuritySetting(key));
+            && (FindIntendedKey(key, known) is not null || LooksLikeSecuritySetting(key, extraTerms));
     }
 
     /// <summary>Returns whether the key contains a security-related term.</summary>

@@ -109,7 +109,7 @@ internal static class SecurityKeys
     /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
     {
-        var hasSecuritySettings = SecuritySections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
+        var hasSecuritySettings = SecuritySections.Contains(name) || name is "ctl" or "consul" or "etcd" or "etcd3";
         if (hasSecuritySettings && FindLostSecurityKey(earlier, later) is { } lost)
         {
             throw new ConfigurationException(

@@ -7,6 +7,7 @@ using HaAgent.Configuration.Tls;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Validation;
 
@@ -30,7 +31,7 @@ public static class ConfigurationValidator
     ];
 
     /// <summary>
-    /// Validates the configuration. This resolves host names, probes the listen ports and connects to the etcd hosts.
+    /// Validates the configuration. This resolves host names, probes the listen ports and connects to the DCS hosts.
     /// </summary>
     /// <param name="searchPath">The value of <c>$PATH</c>, used if <c>postgresql.bin_dir</c> is not set.</param>
     /// <param name="ignoreListenPort">
@@ -106,9 +107,20 @@ public static class ConfigurationValidator
         }
     }
 
-    /// <summary>Returns the merged files and environment variables as YAML, for the <c>-p</c> option.</summary>
-    public static string ToYaml(LocalConfiguration configuration) =>
-        Yaml11Writer.WriteBlock(configuration.UnresolvedRoot);
+    /// <summary>
+    /// Returns the merged files and environment variables as YAML, for the <c>-p</c> option. The Consul token is
+    /// masked.
+    /// </summary>
+    public static string ToYaml(LocalConfiguration configuration)
+    {
+        var root = configuration.UnresolvedRoot.DeepClone().AsObject();
+        if (root[DcsSections.Consul] is JsonObject consul && PythonTruth.IsTruthy(consul["token"]))
+        {
+            consul["token"] = SecretMask.Text;
+        }
+
+        return Yaml11Writer.WriteBlock(root);
+    }
 
     private static void CheckGlobalSettings(ValidationContext validation)
     {

@@ -24,6 +24,26 @@ internal static class ConnectionSecurityChecks
         .. SecretFiles.GetKeyVariants("password"),
     ];
 
+    private static readonly string[] ConsulKeys =
+    [
+        "host",
+        "port",
+        "url",
+        "scheme",
+        "verify",
+        "cacert",
+        "cert",
+        "key",
+        .. SecretFiles.GetKeyVariants("token"),
+        "dc",
+        "consistency",
+        "checks",
+        "register_service",
+        "service_tags",
+        "service_check_interval",
+        "service_check_tls_server_name",
+    ];
+
     private static readonly string[] CtlKeys =
     [
         "authentication",
@@ -39,6 +59,7 @@ internal static class ConnectionSecurityChecks
     public static IEnumerable<ConfigurationException> CheckClient(JsonObject root) =>
         [
             .. FindMisspelledSections(root, "", "ctl"),
+            .. FindSuspiciousKeys(root, DcsSections.Consul, ConsulKeys, "token", "protocol"),
             .. FindSuspiciousKeys(root, "etcd", EtcdKeys),
             .. FindSuspiciousKeys(root, "etcd3", EtcdKeys),
             .. FindSuspiciousKeys(root, "ctl", CtlKeys),
@@ -113,11 +134,16 @@ internal static class ConnectionSecurityChecks
     private static string? FindMissingFile(JsonObject user, string key) =>
         ValueParsers.GetText(user[key]) is { Length: > 0 } file && !File.Exists(file) ? file : null;
 
-    private static IEnumerable<ConfigurationException> FindSuspiciousKeys(JsonObject root, string path, string[] known)
+    private static IEnumerable<ConfigurationException> FindSuspiciousKeys(
+        JsonObject root,
+        string path,
+        string[] known,
+        params string[] extraTerms
+    )
     {
         foreach (var (key, value) in SettingTree.Find(root, path) as JsonObject ?? [])
         {
-            if (KeySpelling.IsSuspicious(key, value, known))
+            if (KeySpelling.IsSuspicious(key, value, known, extraTerms))
             {
                 yield return CreateUnknownKeyError(path + ".", key, known);
             }

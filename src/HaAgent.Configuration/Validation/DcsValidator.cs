@@ -7,7 +7,8 @@ namespace HaAgent.Configuration.Validation;
 /// <summary>The part of <c>--validate-config</c> that checks the DCS section.</summary>
 internal static class DcsValidator
 {
-    private const int DefaultPort = 2379;
+    private const int DefaultEtcdPort = 2379;
+    private const int DefaultConsulPort = 8500;
 
     public static async Task ValidateAsync(ValidationContext validation)
     {
@@ -24,12 +25,37 @@ internal static class DcsValidator
         {
             if (validation.CheckMap(name) is { } section)
             {
-                await CheckSectionAsync(validation, name, section);
+                await (
+                    name == DcsSections.Consul
+                        ? CheckConsulAsync(validation, section)
+                        : CheckEtcdAsync(validation, name, section)
+                );
             }
         }
     }
 
-    private static async Task CheckSectionAsync(ValidationContext validation, string name, JsonObject section)
+    private static async Task CheckConsulAsync(ValidationContext validation, JsonObject section)
+    {
+        if (!DcsSections.IsConfigured(validation.Root, DcsSections.Consul))
+        {
+            if (DcsSections.Find(validation.Root) is null)
+            {
+                validation.Report("consul.host", node: null, "is not defined.");
+                validation.Report("consul.url", node: null, "is not defined.");
+            }
+
+            return;
+        }
+
+        // This check has Patroni's wording. The other forms of the address are checked by a request to Consul.
+        var hasOnlyHost = !PythonTruth.IsTruthy(section["url"]) && !PythonTruth.IsTruthy(section["port"]);
+        if (hasOnlyHost && PythonTruth.IsTruthy(section["host"]))
+        {
+            await validation.CheckReachableAsync("consul.host", section["host"], DefaultConsulPort);
+        }
+    }
+
+    private static async Task CheckEtcdAsync(ValidationContext validation, string name, JsonObject section)
     {
         if (!DcsSections.AddressKeys.Concat(DcsSections.SrvAliases).Any(section.ContainsKey))
         {
@@ -42,7 +68,7 @@ internal static class DcsValidator
         validation.CheckInteger($"{name}.port", min: 1, max: 65535);
         var port = ValueParsers.ParseInteger(section["port"]) is { } number and > 0 and <= 65535
             ? (int)number
-            : DefaultPort;
+            : DefaultEtcdPort;
         if (section["host"] is { } host)
         {
             await validation.CheckReachableAsync($"{name}.host", host, port);

@@ -26,6 +26,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         var checker = new SettingTypeChecker(root);
         checker.CheckName("scope");
         checker.CheckName("namespace");
+        checker.CheckConsul();
         checker.CheckEtcd("etcd");
         checker.CheckEtcd("etcd3");
         checker.CheckCtl();
@@ -94,6 +95,16 @@ internal sealed class SettingTypeChecker(JsonObject root)
         {
             RootChecker.AddError("scope", "must be the name of the cluster, not only slashes.");
         }
+    }
+
+    private void CheckConsul()
+    {
+        var consul = CheckSection(DcsSections.Consul);
+        consul.CheckScalars("host", "url", "scheme", "cacert", "cert", "key", "token", "dc", "consistency");
+        consul.CheckScalars("service_check_interval", "service_check_tls_server_name");
+        consul.CheckScalarsOrLists("checks", "service_tags");
+        consul.CheckInteger("port", min: 1, max: 65535);
+        consul.CheckBooleans("verify", "register_service");
     }
 
     private void CheckEtcd(string name)

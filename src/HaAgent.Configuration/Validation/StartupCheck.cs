@@ -57,7 +57,7 @@ public static class StartupCheck
         }
 
         notices.AddRange(ConnectionSecurityChecks.GetWarnings(root));
-        await CheckEtcdHostsAsync(root, notices, cancellationToken);
+        await CheckDcsHostsAsync(root, notices, cancellationToken);
         try
         {
             await CheckHostNamesAsync(root, restapi, postgresql.Host, notices, cancellationToken);
@@ -131,7 +131,7 @@ public static class StartupCheck
         }
     }
 
-    private static async Task CheckEtcdHostsAsync(
+    private static async Task CheckDcsHostsAsync(
         JsonObject root,
         ImmutableArray<string>.Builder notices,
         CancellationToken cancellationToken
@@ -142,27 +142,21 @@ public static class StartupCheck
             throw new ConfigurationException(
                 "etcd3",
                 value: null,
-                "is not set. Specify the etcd addresses, e.g. etcd3: {hosts: [10.0.0.1:2379]}."
+                "is not set. Specify the DCS, e.g. etcd3: {hosts: [10.0.0.1:2379]} or consul: {host: 127.0.0.1:8500}."
             );
         }
 
-        var key = DcsSections
-            .AddressKeys.Concat(DcsSections.SrvAliases)
-            .FirstOrDefault(address => PythonTruth.IsTruthy(section[address]))
-            ?? throw new ConfigurationException(
-                name,
-                value: null,
-                "contains no address. Set one of hosts, host, url, proxy or srv."
-            );
+        var key = name == DcsSections.Consul ? FindConsulAddressKey(section) : GetEtcdAddressKey(name, section);
         if (key is not ("proxy" or "url" or "hosts" or "host"))
         {
-            return; // With SRV discovery there are no hosts to check, and the SRV records may not exist yet.
+            // There is no host name to check. The SRV records of etcd may not exist yet.
+            return;
         }
 
         var path = $"{name}.{key}";
-        var hosts = EtcdAddressParser.Parse(section, path, key);
+        var hosts = DcsAddressParser.ParseHosts(section, path, key);
         var unresolved = new List<string>();
-        foreach (var (host, _) in hosts)
+        foreach (var host in hosts)
         {
             if (await NetworkProbes.ResolveAsync(host, cancellationToken) == NetworkProbes.Resolution.DoesNotExist)
             {
@@ -184,6 +178,18 @@ public static class StartupCheck
             unresolved.Select(host => $"{path}: the host {host} does not exist: its name cannot be resolved.")
         );
     }
+
+    /// <summary>Returns null if the section has no address, which selects the Consul agent on this host.</summary>
+    private static string? FindConsulAddressKey(JsonObject section) =>
+        Array.Find(["url", "host"], key => PythonTruth.IsTruthy(section[key]));
+
+    private static string GetEtcdAddressKey(string name, JsonObject section) =>
+        DcsSections.AddressKeys.Concat(DcsSections.SrvAliases).FirstOrDefault(key => PythonTruth.IsTruthy(section[key]))
+        ?? throw new ConfigurationException(
+            name,
+            value: null,
+            "contains no address. Set one of hosts, host, url, proxy or srv."
+        );
 
     private static async Task CheckHostNamesAsync(
         JsonObject root,

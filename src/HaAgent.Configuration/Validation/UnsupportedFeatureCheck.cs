@@ -21,18 +21,17 @@ public sealed record UnsupportedFeatureReport(
 /// Finds Patroni settings that this version does not support, so that none is ignored without a warning.
 /// </summary>
 /// <remarks>
-/// The keys inside the <c>etcd3</c> and <c>postgresql</c> sections are checked where those sections are read.
+/// The keys inside the DCS section and the <c>postgresql</c> section are checked where they are read.
 /// </remarks>
 public static class UnsupportedFeatureCheck
 {
     private const string UnsupportedDcsMessage =
-        "this version supports only etcd as the DCS. Replace the section with etcd3.";
+        "this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul.";
 
     /// <summary>The sections that are rejected unless they are empty.</summary>
     private static readonly (string Name, string Remedy)[] UnsupportedSections =
     [
         ("citus", "this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."),
-        ("consul", "Consul is planned, but not supported in this version. Replace the section with etcd3."),
         ("exhibitor", UnsupportedDcsMessage),
         ("kubernetes", UnsupportedDcsMessage),
         ("raft", UnsupportedDcsMessage),
@@ -63,26 +62,58 @@ public static class UnsupportedFeatureCheck
                 .Where(setting => PythonTruth.IsTruthy(SettingTree.Find(root, setting.Path)))
                 .Select(setting => setting.Path + ": " + setting.Notice)
         );
-        CheckEtcdSection(root, notices);
+        CheckDcsSections(root, notices);
         CheckWatchdog(root, notices);
         CheckBootstrap(root, errors, notices);
         return new UnsupportedFeatureReport(errors.ToImmutable(), notices.ToImmutable());
     }
 
-    private static void CheckEtcdSection(JsonObject root, ImmutableArray<string>.Builder notices)
+    private static void CheckDcsSections(JsonObject root, ImmutableArray<string>.Builder notices)
     {
-        if (DcsSections.Find(root) is not ("etcd", _))
+        if (DcsSections.Find(root) is not var (name, section))
         {
             return;
         }
 
-        notices.Add(
-            "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
-        );
-        if (DcsSections.IsConfigured(root, "etcd3"))
+        if (name == "etcd")
         {
             notices.Add(
-                "etcd3: is ignored, because the etcd section is also present and takes precedence. Remove one of them."
+                "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
+            );
+        }
+
+        if (name == DcsSections.Consul)
+        {
+            CheckConsulSection(section, notices);
+        }
+
+        notices.AddRange(
+            DcsSections
+                .Supported.Where(other => other != name && DcsSections.IsConfigured(root, other))
+                .Select(other =>
+                    $"{other}: is ignored, because the {name} section is also present and takes precedence. Remove one of them."
+                )
+        );
+    }
+
+    private static void CheckConsulSection(JsonObject section, ImmutableArray<string>.Builder notices)
+    {
+        if (PythonTruth.IsTruthy(section["checks"]))
+        {
+            notices.Add(
+                "consul.checks: is ignored. A failed health check would release the leader lock while the primary still accepts writes. Remove the setting."
+            );
+        }
+
+        var url = ValueParsers.GetText(section["url"]);
+        var scheme = string.IsNullOrEmpty(url) ? ValueParsers.GetText(section["scheme"]) : url;
+        var usesTls = scheme?.StartsWith(Uri.UriSchemeHttps, StringComparison.OrdinalIgnoreCase) == true;
+        if (usesTls && ValueParsers.ParseBool(section["verify"]) == false)
+        {
+            notices.Add(
+                PythonTruth.IsTruthy(section["cacert"])
+                    ? "consul.verify = 'false': is ignored, because consul.cacert is set. Consul's certificate is verified."
+                    : "consul.verify = 'false': Consul's certificate is not verified, so an attacker on the network can pose as Consul. Set consul.cacert."
             );
         }
     }

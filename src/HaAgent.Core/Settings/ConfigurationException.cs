@@ -39,18 +39,18 @@ public sealed class ConfigurationException : Exception
 
     /// <summary>
     /// Returns a value in a form that is safe for a message. Control characters are escaped, and the text is truncated
-    /// to 300 characters. The <c>user:password</c> of a URL is masked, and so is anything after <c>password:</c> or
-    /// <c>password=</c>.
+    /// to 300 characters. The <c>user:password</c> of a URL is masked, and so is anything after <c>password:</c>,
+    /// <c>password=</c>, <c>token:</c> or <c>token=</c>.
     /// </summary>
     public static string ToPrintable(string value)
     {
         const int MaxLength = 300;
-        return PrintableText.Excerpt(MaskAfterPassword(MaskUserInfo(value)), MaxLength);
+        return PrintableText.Excerpt(MaskAfter("token", MaskAfter("password", MaskUserInfo(value))), MaxLength);
     }
 
-    private static string MaskAfterPassword(string value)
+    private static string MaskAfter(string keyName, string value)
     {
-        var key = value.IndexOf("password", StringComparison.OrdinalIgnoreCase);
+        var key = value.IndexOf(keyName, StringComparison.OrdinalIgnoreCase);
         var separator = key < 0 ? -1 : value.IndexOfAny([':', '='], key);
         return separator < 0 ? value : value[..(separator + 1)] + "***";
     }

@@ -30,7 +30,7 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
     public ClusterDcs OpenDcs(CtlSettings settings, string scope)
     {
         var (name, _) = DcsSections.Choose(settings.Configuration);
-        var section = settings.WithSecret($"{name}.password")[name]!.AsObject();
+        var section = settings.WithSecret(DcsSections.GetSecretPath(name))[name]!.AsObject();
         var backend = DcsFactory.Create(
             name,
             section,

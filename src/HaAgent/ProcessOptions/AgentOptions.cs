@@ -91,7 +91,7 @@ internal sealed record AgentOptions
             : throw new ConfigurationException(
                 "etcd3",
                 null,
-                "is missing. List the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379."
+                "is missing. List the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379, or add a consul section."
             );
     }
 }

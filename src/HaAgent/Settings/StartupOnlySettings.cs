@@ -21,6 +21,19 @@ internal static class StartupOnlySettings
         "postgresql.pgpass",
     ];
 
+    /// <summary>The keys of a DCS section that a reload applies.</summary>
+    private static readonly string[] ReloadableDcsKeys =
+    [
+        "username",
+        "password",
+        "token",
+        "consistency",
+        "register_service",
+        "service_tags",
+        "service_check_interval",
+        "service_check_tls_server_name",
+    ];
+
     /// <summary>
     /// Returns the dotted paths of the startup-only settings whose values differ between the two configurations.
     /// </summary>
@@ -30,12 +43,10 @@ internal static class StartupOnlySettings
             .Union(GetDcsPaths(reloaded))
             .Where(path => Find(atStartup, path)?.ToString() != Find(reloaded, path)?.ToString());
 
-    /// <summary>
-    /// Returns the paths of all settings in the DCS section except the credentials, which can be reloaded.
-    /// </summary>
+    /// <summary>Returns the paths of the settings in the DCS section that cannot be reloaded.</summary>
     private static IEnumerable<string> GetDcsPaths(JsonObject root) =>
         DcsSections.Find(root) is (var name, JsonObject section)
-            ? section.Where(pair => pair.Key is not ("username" or "password")).Select(pair => $"{name}.{pair.Key}")
+            ? section.Where(pair => !ReloadableDcsKeys.Contains(pair.Key)).Select(pair => $"{name}.{pair.Key}")
             : [];
 
     private static JsonNode? Find(JsonObject root, string path) =>

@@ -79,7 +79,7 @@ public sealed class CtlConfigurationTests : IDisposable
             CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere"))).GetDcsSection()
         );
         Assert.StartsWith(
-            "Can not find suitable configuration of distributed configuration store\nAvailable implementations: etcd, etcd3\n",
+            "Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3\n",
             error.Message,
             StringComparison.Ordinal
         );

@@ -177,7 +177,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
     )]
     [InlineData(
         "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version supports only etcd as the DCS. Replace the section with etcd3."
+        "kubernetes: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     public async Task ReportsOneLinePerProblem(string invalidYaml, string line) =>
         Assert.Equal([line], await ValidateAsync(invalidYaml));
@@ -206,7 +206,10 @@ public sealed class ConfigurationValidatorTests : IDisposable
     [Fact]
     public async Task ListsAllAlternatives_WhenNoneIsSet()
     {
-        Assert.Equal(["etcd  is not defined.", "etcd3  is not defined."], await ValidateAsync("etcd3: null"));
+        Assert.Equal(
+            ["consul  is not defined.", "etcd  is not defined.", "etcd3  is not defined."],
+            await ValidateAsync("etcd3: null")
+        );
         Assert.Equal(
             ["host", "hosts", "proxy", "srv", "srv_suffix", "url"],
             (await ValidateAsync("etcd3: {hosts: null}")).Select(line => line.Split(' ')[0]["etcd3.".Length..])

@@ -86,7 +86,10 @@ public sealed class StartupCheckTests : IDisposable
         "postgresql: {data_dir: null}",
         "postgresql.data_dir: is not set. Specify the path of PostgreSQL's data directory."
     )]
-    [InlineData("etcd3: null", "etcd3: is not set. Specify the etcd addresses, e.g. etcd3: {hosts: [10.0.0.1:2379]}.")]
+    [InlineData(
+        "etcd3: null",
+        "etcd3: is not set. Specify the DCS, e.g. etcd3: {hosts: [10.0.0.1:2379]} or consul: {host: 127.0.0.1:8500}."
+    )]
     [InlineData("etcd3: {hosts: null}", "etcd3: contains no address. Set one of hosts, host, url, proxy or srv.")]
     [InlineData("etcd3: {hosts: ['a:b']}", "etcd3.hosts = 'a:b': expected <HOST>:<PORT> with a port from 1 to 65535.")]
     [InlineData("etcd3: {url: 'ftp://user:secret@h'}", "etcd3.url: expected a URL such as http://10.0.0.1:2379.")]
@@ -123,7 +126,7 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version supports only etcd as the DCS. Replace the section with etcd3."
+        "raft: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     public async Task FailsWithClearMessage(string invalidYaml, string message)
     {

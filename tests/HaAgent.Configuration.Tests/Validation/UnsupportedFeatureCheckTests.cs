@@ -13,23 +13,19 @@ public class UnsupportedFeatureCheckTests
     )]
     [InlineData(
         "zookeeper: {hosts: [a]}",
-        "zookeeper: this version supports only etcd as the DCS. Replace the section with etcd3."
+        "zookeeper: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     [InlineData(
         "exhibitor: {hosts: [a]}",
-        "exhibitor: this version supports only etcd as the DCS. Replace the section with etcd3."
+        "exhibitor: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     [InlineData(
         "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version supports only etcd as the DCS. Replace the section with etcd3."
+        "kubernetes: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version supports only etcd as the DCS. Replace the section with etcd3."
-    )]
-    [InlineData(
-        "consul: {host: a}",
-        "consul: Consul is planned, but not supported in this version. Replace the section with etcd3."
+        "raft: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",

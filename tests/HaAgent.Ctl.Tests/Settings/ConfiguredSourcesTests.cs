@@ -7,8 +7,8 @@ namespace HaAgent.Ctl.Tests.Settings;
 public sealed class ConfiguredSourcesTests : IDisposable
 {
     private const string NoDcsError =
-        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: etcd, etcd3\n"
-        + "The configuration has no DCS section: add an etcd3 section with hosts, or use --dcs-url etcd3://HOST:2379.\n";
+        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3\n"
+        + "The configuration has no DCS section: add an etcd3 section with hosts or a consul section with host, or use --dcs-url etcd3://HOST:2379 or consul://HOST:8500.\n";
 
     private readonly CtlTestDirectory _directory = new();
     private readonly Dictionary<string, string> _environment;
@@ -52,7 +52,7 @@ public sealed class ConfiguredSourcesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("consul: {host: '127.0.0.1:8500'}", "uses consul,")]
+    [InlineData("consul: {}", "The consul section is empty:")]
     [InlineData(
         "zookeeper: {hosts: ['127.0.0.1:2181']}\nkubernetes: {labels: {a: b}}",
         "uses kubernetes and zookeeper,"
@@ -120,11 +120,11 @@ public sealed class ConfiguredSourcesTests : IDisposable
     [Fact]
     public async Task DcsUrlOverridesConfiguredDcs()
     {
-        var result = await RunAsync("-d", "consul://x", "list", "batman");
-        Assert.Contains("uses consul,", result.Error, Ordinal);
-        _environment["DCS_URL"] = "consul://y";
+        var result = await RunAsync("-d", "zookeeper://x", "list", "batman");
+        Assert.Contains("uses zookeeper,", result.Error, Ordinal);
+        _environment["DCS_URL"] = "zookeeper://y";
         _environment["PATRONI_ETCD3_HOST"] = "localhost";
-        Assert.Contains("uses consul,", (await RunAsync("list", "batman")).Error, Ordinal);
+        Assert.Contains("uses zookeeper,", (await RunAsync("list", "batman")).Error, Ordinal);
     }
 
     public void Dispose() => _directory.Dispose();

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net.Security;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
@@ -11,8 +10,8 @@ namespace HaAgent.Dcs.Consul.Options;
 /// docs/consul.md.
 /// </summary>
 /// <remarks>
-/// A reload applies <see cref="Token"/>, <see cref="Datacenter"/>, <see cref="Consistency"/> and
-/// <see cref="Service"/>. The other settings take effect at the next start.
+/// A reload applies <see cref="Token"/>, <see cref="Consistency"/> and <see cref="Service"/>. The other settings take
+/// effect at the next start. Another datacenter has other keys, so a running member must not switch to it.
 /// </remarks>
 public sealed record ConsulOptions
 {
@@ -36,9 +35,6 @@ public sealed record ConsulOptions
 
     /// <summary>The consistency mode of the reads that do not decide leadership.</summary>
     public ConsulConsistency Consistency { get; init; }
-
-    /// <summary>The IDs of the Consul health checks in <c>consul.checks</c>.</summary>
-    public ImmutableArray<string> Checks { get; init; } = [];
 
     /// <summary>The settings of the service registration; null if <c>register_service</c> is off.</summary>
     public ConsulServiceOptions? Service { get; init; }
@@ -69,7 +65,6 @@ public sealed record ConsulOptions
         this with
         {
             Token = reloaded.Token,
-            Datacenter = reloaded.Datacenter,
             Consistency = reloaded.Consistency,
             Service = reloaded.Service,
         };

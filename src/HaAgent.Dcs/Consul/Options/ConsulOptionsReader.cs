@@ -35,7 +35,6 @@ internal sealed partial class ConsulOptionsReader(JsonObject section)
             Token = ReadToken(),
             Datacenter = ReadDatacenter(),
             Consistency = ReadConsistency(),
-            Checks = [.. ValueParsers.ParseList(section["checks"])],
             Service = ReadService(),
         };
     }

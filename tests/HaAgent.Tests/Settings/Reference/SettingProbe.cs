@@ -36,6 +36,9 @@ internal sealed class SettingProbe : IDisposable
         ($"bootstrap.{Chosen}.", $"bootstrap: {{method: {Chosen}}}"),
         ($"postgresql.{Chosen}.", $"postgresql: {{create_replica_methods: [{Chosen}]}}"),
         ($"slots.{Chosen}.", $"slots: {{{Chosen}: {{database: app, plugin: pgoutput}}}}"),
+        ("consul.", "consul: {host: 127.0.0.1, consistency: default}"),
+        ("consul.service_", "consul: {register_service: true}"),
+        ("consul.verify", "consul: {scheme: https}"),
         ("restapi.authentication.", "restapi: {authentication: {username: a, password: b}}"),
         ("standby_cluster.", "standby_cluster: {host: source}"),
     ];

@@ -5,17 +5,15 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Validation;
 
 /// <summary>
-/// Parses the addresses in an etcd section for the startup checks. The etcd client parses the section separately.
+/// Parses the addresses in a DCS section for the startup checks. The DCS client parses the section separately.
 /// </summary>
-internal static class EtcdAddressParser
+internal static class DcsAddressParser
 {
-    private const int DefaultPort = 2379;
-
-    /// <summary>Returns the hosts and ports in one setting of an etcd section.</summary>
+    /// <summary>Returns the host names in one setting of a DCS section.</summary>
     /// <param name="path">The dotted path of the setting, for error messages.</param>
     /// <param name="key">The name of the setting: <c>url</c>, <c>proxy</c>, <c>host</c> or <c>hosts</c>.</param>
     /// <exception cref="ConfigurationException">An address is invalid.</exception>
-    public static List<(string Host, int Port)> Parse(JsonObject section, string path, string key)
+    public static List<string> ParseHosts(JsonObject section, string path, string key)
     {
         if (key is "url" or "proxy")
         {
@@ -26,15 +24,13 @@ internal static class EtcdAddressParser
                 || uri.Host.Length == 0
             )
             {
-                throw new ConfigurationException(path, value: null, "expected a URL such as http://10.0.0.1:2379.");
+                var example = path == "consul.url" ? "http://127.0.0.1:8500" : "http://10.0.0.1:2379";
+                throw new ConfigurationException(path, value: null, $"expected a URL such as {example}.");
             }
 
-            return [(uri.Host.Trim('[', ']'), uri.IsDefaultPort ? DefaultPort : uri.Port)];
+            return [uri.Host.Trim('[', ']')];
         }
 
-        var port = ValueParsers.ParseInteger(section["port"]) is { } given and > 0 and <= 65535
-            ? (int)given
-            : DefaultPort;
         var hosts = key == "host" ? [ValueParsers.GetText(section[key]) ?? ""] : ValueParsers.ParseList(section[key]);
         if (hosts.Count == 0)
         {
@@ -45,12 +41,12 @@ internal static class EtcdAddressParser
             );
         }
 
-        return [.. hosts.Select(text => ParseHost(text, port, path))];
+        return [.. hosts.Select(text => ParseHost(text, path))];
     }
 
-    private static (string Host, int Port) ParseHost(string text, int defaultPort, string path) =>
-        ValueParsers.ParseHostAndPort(text, defaultPort) is { Host.Length: > 0 } address
+    private static string ParseHost(string text, string path) =>
+        ValueParsers.ParseHostAndPort(text, defaultPort: 0) is { Host.Length: > 0 } address
         && !address.Host.Contains('@', StringComparison.Ordinal)
-            ? address
+            ? address.Host
             : throw new ConfigurationException(path, text, "expected <HOST>:<PORT> with a port from 1 to 65535.");
 }
