@@ -71,6 +71,9 @@ jobs:
       - name: Run the failover demo
         run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover
 
+      - name: Run the failover demo on Consul
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover --dcs consul
+
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

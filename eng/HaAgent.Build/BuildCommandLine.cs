@@ -24,10 +24,10 @@ internal static class BuildCommandLine
                 .WithAction(_ => tiers.CheckAsync()),
             CreateFilteredVerb(
                 "integration",
-                "Test the etcd and PostgreSQL clients on real servers.",
+                "Test the etcd, Consul and PostgreSQL clients on real servers.",
                 suites.IntegrationAsync
             ),
-            CreateFilteredVerb("e2e", "Run the end-to-end tests on real clusters.", suites.EndToEndAsync),
+            CreateEndToEndVerb(suites),
             CreateFilteredVerb(
                 "etcd",
                 "Test the etcd client with the etcd of Debian unstable.",
@@ -74,9 +74,27 @@ internal static class BuildCommandLine
         {
             Description = "Kill the primary while a client writes, verify the acknowledged rows, and exit.",
         };
-        return CreateVerb("demo", "Run three nodes with etcd and HAProxy on this machine until Ctrl-C.", failover)
-            .WithAction(result => programs.DemoAsync(result.GetValue(failover)));
+        var dcs = CreateDcsOption();
+        return CreateVerb("demo", "Run three nodes with a DCS and HAProxy on this machine until Ctrl-C.", failover, dcs)
+            .WithAction(result => programs.DemoAsync(result.GetValue(failover), result.GetRequiredValue(dcs)));
     }
+
+    private static Command CreateEndToEndVerb(SuiteVerbs suites)
+    {
+        var dcs = CreateDcsOption();
+        var command = CreateFilteredVerb("e2e", "Run the end-to-end tests on real clusters.", (selection, result) =>
+            suites.EndToEndAsync(selection, result.GetRequiredValue(dcs))
+        );
+        command.Add(dcs);
+        return command;
+    }
+
+    private static Option<string> CreateDcsOption() =>
+        new Option<string>("--dcs")
+        {
+            Description = "The DCS of the clusters.",
+            DefaultValueFactory = _ => Environment.GetEnvironmentVariable(Suites.DcsVariable) ?? "etcd",
+        }.AcceptOnlyFromAmong("etcd", "consul");
 
     private static Command CreateTestVerb(TierVerbs tiers)
     {
@@ -85,7 +103,14 @@ internal static class BuildCommandLine
             .WithAction(result => result.GetValue(all) ? tiers.AllAsync() : tiers.QuickAsync());
     }
 
-    private static Command CreateFilteredVerb(string name, string description, Func<TestSelection, Task<int>> run)
+    private static Command CreateFilteredVerb(string name, string description, Func<TestSelection, Task<int>> run) =>
+        CreateFilteredVerb(name, description, (selection, _) => run(selection));
+
+    private static Command CreateFilteredVerb(
+        string name,
+        string description,
+        Func<TestSelection, ParseResult, Task<int>> run
+    )
     {
         var only = new Option<string[]>("--only")
         {
@@ -99,7 +124,7 @@ internal static class BuildCommandLine
             HelpName = "count",
         };
         return CreateVerb(name, description, only, repeat)
-            .WithAction(result => run(new TestSelection(result.GetValue(only) ?? [], result.GetValue(repeat))));
+            .WithAction(result => run(new TestSelection(result.GetValue(only) ?? [], result.GetValue(repeat)), result));
     }
 
     private static Command CreatePostgresVerb(SuiteVerbs suites)
@@ -188,6 +213,7 @@ internal static class BuildCommandLine
             Compare the resource use of an idle cluster with that of Patroni.
               --ours       omit Patroni
               --minutes N  leave the clusters idle for N minutes instead of 2
+              --dcs NAME   use etcd (default) or consul
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
@@ -198,6 +224,7 @@ internal static class BuildCommandLine
             Compare the write gaps of switchovers and failovers with those of Patroni.
               --ours       omit Patroni
               --rounds N   measure each case N times instead of 5
+              --dcs LIST   use etcd (default), consul, or etcd,consul
               --only TEXT  measure only the cases whose name contains TEXT
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Bench.Failover;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Bench;
 
@@ -11,13 +12,14 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public const string Footprint = "footprint";
 
     public const string Usage = """
-        Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR]
-               ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR]
+        Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
+               ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
           --ours       Measure only HaAgent, without Patroni.
           --rounds N   Measure each case N times (default 5).
           --only TEXT  Measure only the cases whose name contains TEXT: switchover, crash, hung, "lost host", ...
           --minutes N  Measure idle resource usage for N minutes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
+          --dcs LIST   Use etcd (default) or consul. The failover benchmark also accepts etcd,consul.
           --baseline DIR
                        Also measure the build of HaAgent in DIR, which the user postgres must be able to read.
         """;
@@ -38,6 +40,9 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     /// <summary>The directory with another build of HaAgent to compare with, or null.</summary>
     public string? BaselineDirectory { get; private init; }
+
+    /// <summary>Each agent is measured with each of these. The footprint benchmark has exactly one.</summary>
+    public IReadOnlyList<TestDcsKind> DcsKinds { get; private init; } = [TestDcsKind.Etcd];
 
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
@@ -78,8 +83,21 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     BaselineDirectory = Path.GetFullPath(directory),
                 }
             ).With(rest),
+            ["--dcs", var text, .. var rest] when ParseDcsKinds(text) is { } kinds => (
+                this with
+                {
+                    DcsKinds = kinds,
+                }
+            ).With(rest),
             _ => null,
         };
+
+    private TestDcsKind[]? ParseDcsKinds(string text)
+    {
+        var kinds = text.Split(',').Distinct().Select(TestDcs.Parse).ToArray();
+        var isValid = !kinds.Contains(null) && (Benchmark == Failover || kinds.Length == 1);
+        return isValid ? [.. kinds.OfType<TestDcsKind>()] : null;
+    }
 
     private static int? ParseCount(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count > 0 ? count : null;

@@ -26,10 +26,16 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var haAgent = await MeasuredAgent.FindHaAgentAsync();
     var patroni = options.SkipPatroni ? null : await MeasuredAgent.FindPatroniAsync().WaitAsync(cancellationToken);
     var baseline = options.BaselineDirectory is { } other ? await MeasuredAgent.FindBaselineAsync(other) : null;
-    MeasuredAgent[] agents = [.. new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>()];
+    var products = new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>();
+    MeasuredAgent[] agents = [.. options.DcsKinds.SelectMany(_ => products, (dcs, agent) => agent with { Dcs = dcs })];
     var report =
         options.Benchmark == BenchmarkOptions.Footprint
-            ? await FootprintBenchmark.RunAsync(haAgent, patroni, options.IdleTime, cancellationToken)
+            ? await FootprintBenchmark.RunAsync(
+                agents[0],
+                agents.ElementAtOrDefault(1),
+                options.IdleTime,
+                cancellationToken
+            )
             : await new FailoverBenchmark(agents, options.Rounds, cancellationToken).RunAsync(options.Cases);
     Console.WriteLine($"\n{report.ToPlainText()}");
 

@@ -1,4 +1,5 @@
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Demo;
 
@@ -8,17 +9,18 @@ internal static class DemoCluster
     private const string Password = "demo";
 
     /// <summary>Uses the fast failover profile, and the well-known ports if they are free.</summary>
-    public static ClusterOptions Options { get; } =
+    public static ClusterOptions CreateOptions(TestDcsKind dcs) =>
         ClusterOptions.FastProfile with
         {
             Scope = "demo",
+            Dcs = dcs,
             UseHaProxy = true,
             UseWitness = false,
             Password = Password,
             PreferredPorts = new PreferredPorts(
                 Rest: 8008,
                 Postgres: 5432,
-                Etcd: 2379,
+                Dcs: dcs == TestDcsKind.Consul ? 8500 : 2379,
                 new HaProxyPorts(Write: 5000, Read: 5001, Stats: 7000)
             ),
         };
@@ -33,6 +35,7 @@ internal static class DemoCluster
             Primary:    PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.WritePort} -U postgres
             Replicas:   PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.ReadPort} -U postgres
             HAProxy:    {haproxy.StatsUrl}
+            DCS:        {cluster.Dcs.Kind.GetName()} at {cluster.Dcs.Members[0].ClientUrl}
             Status:     curl -s http://127.0.0.1:{cluster.Nodes[0].Configuration.RestPort}/cluster
             CLI:        {QuoteForShell(AgentBinaries.Ctl)} -c {QuoteForShell(cluster.Nodes[0].ConfigurationFile)} list
             Logs:       {string.Join(' ', cluster.Nodes.Select(n => QuoteForShell(n.LogFile)))}

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Demo;
 
@@ -91,6 +92,8 @@ internal sealed class FailoverDemo(TestCluster cluster)
 
     private void PrintEvents(WriterClient writer)
     {
+        var lifetime =
+            cluster.Dcs.Kind == TestDcsKind.Consul ? "session TTL 5 s, which Consul expires after 10 s" : "ttl 5 s";
         var gap = writer.GetLongestInterruption();
         _events.Add((Clock.GetElapsedTime(_killedAt, gap.Start), "the client's last commit before the interruption"));
         _events.Add(
@@ -109,7 +112,7 @@ internal sealed class FailoverDemo(TestCluster cluster)
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (failover profile \"fast\", ttl 5 s).\n"
+                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (failover profile \"fast\", {lifetime}).\n"
             )
         );
     }

@@ -7,6 +7,9 @@ namespace HaAgent.Build.Testing;
 /// <remarks>The <c>xunit.runner.json</c> of each project sets how many of its tests run in parallel.</remarks>
 internal static class Suites
 {
+    /// <summary>The variable that selects the DCS of the end-to-end tests.</summary>
+    public const string DcsVariable = "HAAGENT_TEST_DCS";
+
     public static TestSuite Core { get; } = new("HaAgent.Core.Tests");
 
     public static TestSuite Ctl { get; } = new("HaAgent.Ctl.Tests");

@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
+using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Verbs;
 
@@ -13,14 +14,17 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
     /// </summary>
     private const int NativeSimulationThreshold = 1000;
 
-    public async Task<int> DemoAsync(bool failover)
+    public async Task<int> DemoAsync(bool failover, string dcs)
     {
+        string[] arguments = failover ? ["--dcs", dcs, "--failover"] : ["--dcs", dcs];
+        await DownloadConsulIfNamedAsync(arguments);
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync("HaAgent.Demo", failover ? ["--failover"] : []);
+        return await BuildAndRunAsync("HaAgent.Demo", arguments);
     }
 
     public async Task<int> BenchAsync(string[] arguments)
     {
+        await DownloadConsulIfNamedAsync(arguments);
         if (!arguments.Contains("--bin"))
         {
             await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
@@ -46,6 +50,11 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
         return await RunAsync(Path.Join(output, Project), arguments);
     }
+
+    private Task DownloadConsulIfNamedAsync(string[] arguments) =>
+        arguments.Any(argument => argument.Split(',').Contains("consul"))
+            ? ConsulDownload.EnsureAsync(cancellation)
+            : Task.CompletedTask;
 
     private async Task<int> BuildAndRunAsync(string project, string[] arguments)
     {

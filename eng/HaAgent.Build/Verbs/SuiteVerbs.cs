@@ -22,10 +22,10 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
 
     public Task<int> IntegrationAsync(TestSelection selection) => BuildAndRunAsync(Suites.IntegrationTests, selection);
 
-    public async Task<int> EndToEndAsync(TestSelection selection)
+    public async Task<int> EndToEndAsync(TestSelection selection, string dcs)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync([Suites.NativeEndToEnd], selection);
+        return await BuildAndRunAsync([Suites.NativeEndToEnd.WithVariable(Suites.DcsVariable, dcs)], selection);
     }
 
     public async Task<int> SoakAsync(TestSuite suite)

@@ -1,4 +1,5 @@
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Patroni;
 using HaAgent.Testing.Processes;
 
@@ -12,6 +13,8 @@ internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
 {
     /// <summary>Whether this is another build of HaAgent, with which the build under test is compared.</summary>
     public bool IsBaseline { get; private init; }
+
+    public TestDcsKind Dcs { get; init; }
 
     public bool IsPatroni => Program is not null && !IsBaseline;
 
@@ -29,6 +32,7 @@ internal sealed record MeasuredAgent(string Name, string? Program, string Ctl)
         new()
         {
             Scope = "bench",
+            Dcs = Dcs,
             UseWitness = false,
             AgentProgram = Program,
             Password = PatroniInstallation.SuperuserPassword,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Reporting;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
@@ -35,7 +36,9 @@ internal sealed class FailoverBenchmark(
         string[] header =
         [
             "Write gap",
-            .. agents.SelectMany(agent => new[] { $"{agent.Label} median", "maximum", "rows lost" }),
+            .. agents.SelectMany(agent =>
+                new[] { $"{agent.Label} on {agent.Dcs.GetName()}, median", "maximum", "rows lost" }
+            ),
         ];
         return new BenchmarkReport([header, .. cases.Select(BuildRow)], await BuildNotesAsync());
     }
@@ -120,7 +123,7 @@ internal sealed class FailoverBenchmark(
         }
 
         Console.WriteLine(
-            $"{trial.Case.Name}, {trial.Agent.Name}, round {round + 1}: {FormatGap(result.GapSeconds)}, rows lost: {FormatLostRows([result])}"
+            $"{trial.Case.Name}, {trial.Agent.Name} on {trial.Agent.Dcs.GetName()}, round {round + 1}: {FormatGap(result.GapSeconds)}, rows lost: {FormatLostRows([result])}"
         );
     }
 
@@ -140,7 +143,7 @@ internal sealed class FailoverBenchmark(
 
     private async Task<IReadOnlyList<string>> BuildNotesAsync() =>
         [
-            $"{string.Join(" and ", agents.Select(agent => agent.Name))}, PostgreSQL {PostgresInstallation.Major}, rounds per case: {rounds}. Each cluster has three nodes and one etcd member, all on one machine with {Environment.ProcessorCount} CPUs.",
+            $"{string.Join(" and ", agents.Select(agent => agent.Name).Distinct())}, PostgreSQL {PostgresInstallation.Major}, rounds per case: {rounds}. Each cluster has three nodes and one etcd member, or one Consul server and three client agents, all on one machine with {Environment.ProcessorCount} CPUs.",
             "Replication is asynchronous unless the row names another mode.",
             $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms.",
             $"Crash under load: SIGKILL to the postmaster after {PgbenchLoad.Seconds} s of pgbench with {PgbenchLoad.Clients} clients, scale {PgbenchLoad.Scale} and shared_buffers={PgbenchLoad.SharedBuffers}.",

@@ -16,7 +16,7 @@ namespace HaAgent.Bench.Failover;
 /// </param>
 internal sealed record OutageResult(double GapSeconds, int? LostRows);
 
-/// <summary>A three-node cluster with its own etcd, in which outages are caused and measured.</summary>
+/// <summary>A three-node cluster with its own DCS, in which outages are caused and measured.</summary>
 internal sealed class FailoverCluster : IAsyncDisposable
 {
     public static readonly TimeSpan OutageLimit = TimeSpan.FromSeconds(90);
@@ -176,7 +176,7 @@ internal sealed class FailoverCluster : IAsyncDisposable
         }
         else
         {
-            await _cluster.Etcd.WaitForRenewalAsync(await _cluster.ReadLeaderKeyAsync(), WaitTimeout);
+            await _cluster.Dcs.WaitForRenewalAsync(await _cluster.ReadLeaderKeyAsync(), WaitTimeout);
         }
 
         await Task.Delay(loopWait * phase, _cancellationToken);

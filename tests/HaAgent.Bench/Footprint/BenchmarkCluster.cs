@@ -1,12 +1,13 @@
 using System.Globalization;
 using HaAgent.Bench.Agents;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench.Footprint;
 
 /// <summary>
-/// An idle three-node cluster with its own etcd. It runs one of the agents being compared, HaAgent or Patroni.
+/// An idle three-node cluster with its own DCS. It runs one of the agents being compared, HaAgent or Patroni.
 /// </summary>
 internal sealed class BenchmarkCluster : IAsyncDisposable
 {
@@ -23,6 +24,11 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
 
     /// <summary>The measurements so far, which form this agent's column of the result table.</summary>
     public List<BenchmarkResult> Results { get; } = [];
+
+    public string DcsDescription =>
+        _cluster.Dcs.Kind == TestDcsKind.Consul
+            ? "a single Consul server with three client agents"
+            : "a single etcd member";
 
     public TestNode Leader { get; }
 
@@ -44,14 +50,14 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for a few HA cycles. This method polls only etcd, so that the agents receive no requests.
+    /// Waits for a few HA cycles. This method polls only the DCS, so that the agents receive no requests.
     /// </summary>
     public async Task WaitUntilIdleAsync()
     {
         const int Renewals = 3;
         for (var i = 0; i < Renewals; i++)
         {
-            await _cluster.Etcd.WaitForRenewalAsync(await _cluster.ReadLeaderKeyAsync(), WaitTimeout);
+            await _cluster.Dcs.WaitForRenewalAsync(await _cluster.ReadLeaderKeyAsync(), WaitTimeout);
         }
     }
 
@@ -70,7 +76,7 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
         }
     }
 
-    public Task<EtcdCallCounts> ReadEtcdCallsAsync() => EtcdCallCounts.ReadAsync(_cluster.Etcd);
+    public Task<DcsCallCounts> ReadDcsCallsAsync() => DcsCallCounts.ReadAsync(_cluster.Dcs);
 
     /// <summary>
     /// Returns the PID of the agent, followed by that of its lease guard. Patroni has no lease guard.

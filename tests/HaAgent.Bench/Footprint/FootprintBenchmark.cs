@@ -16,9 +16,9 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
 
     private readonly List<string> _notes =
     [
-        $"Each cluster has three nodes on this machine, PostgreSQL {PostgresInstallation.Major} and a single etcd member, with loop_wait=10 and ttl=30.",
+        $"Each cluster has three nodes on this machine, PostgreSQL {PostgresInstallation.Major} and {clusters[0].DcsDescription}, with loop_wait=10 and ttl=30.",
         "The lease guard is a second process that HaAgent runs on each node. Patroni has no such process.",
-        "An etcd call is a unary gRPC call or one message on a gRPC stream, such as a lease renewal.",
+        "A DCS call is an HTTP request to Consul, a unary gRPC call to etcd, or one message on a gRPC stream, such as a lease renewal.",
     ];
 
     /// <summary>Starts a cluster for each agent and runs all measurements.</summary>
@@ -74,7 +74,7 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
             )
         );
         _notes.AddRange(
-            clusters.Zip(calls, (cluster, methods) => $"etcd calls per minute by {cluster.Name}: {methods}.")
+            clusters.Zip(calls, (cluster, methods) => $"DCS calls per minute by {cluster.Name}: {methods}.")
         );
         await EnsureUnchangedAsync();
     }

@@ -6,11 +6,11 @@ internal sealed class IdlePeriod
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     private readonly BenchmarkCluster _cluster;
-    private readonly EtcdCallCounts _callsBefore;
+    private readonly DcsCallCounts _callsBefore;
     private readonly Dictionary<int, ProcessUsage> _before;
     private readonly long _started = Clock.GetTimestamp();
 
-    private IdlePeriod(BenchmarkCluster cluster, EtcdCallCounts calls)
+    private IdlePeriod(BenchmarkCluster cluster, DcsCallCounts calls)
     {
         _cluster = cluster;
         _callsBefore = calls;
@@ -18,15 +18,15 @@ internal sealed class IdlePeriod
     }
 
     public static async Task<IdlePeriod> BeginAsync(BenchmarkCluster cluster) =>
-        new(cluster, await cluster.ReadEtcdCallsAsync());
+        new(cluster, await cluster.ReadDcsCallsAsync());
 
     /// <summary>Ends the measurement and adds its results to the cluster.</summary>
-    /// <returns>The etcd calls per minute by method, as text.</returns>
+    /// <returns>The DCS calls per minute by method, as text.</returns>
     public async Task<string> EndAsync()
     {
         var now = _before.Keys.ToDictionary(pid => pid, ProcessUsage.Read);
         var duration = Clock.GetElapsedTime(_started);
-        var calls = (await _cluster.ReadEtcdCallsAsync()).Subtract(_callsBefore);
+        var calls = (await _cluster.ReadDcsCallsAsync()).Subtract(_callsBefore);
         var leader = BenchmarkCluster.GetAgentPids(_cluster.Leader);
         var guard = leader.Skip(1).ToArray();
         _cluster.Results.AddRange([
@@ -40,7 +40,7 @@ internal sealed class IdlePeriod
                 "0.0"
             ),
             new BenchmarkResult("Threads, leader's agent and guard", leader.Sum(pid => now[pid].Threads), "0"),
-            new BenchmarkResult("etcd calls per minute, all three nodes", calls.Total / duration.TotalMinutes, "0.0"),
+            new BenchmarkResult("DCS calls per minute, all three nodes", calls.Total / duration.TotalMinutes, "0.0"),
         ]);
         return calls.FormatPerMinute(duration);
 

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 using Npgsql;
 
@@ -18,7 +19,14 @@ public class ExistingServerAdoptionTests : ClusterTestBase
     [Fact]
     public async Task GeneratesConfigurationAndAdoptsServerWithoutRestart()
     {
-        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Dcs = TestDcsKind.Etcd,
+                Nodes = 1,
+                UseWitness = false,
+            }
+        );
         var node = Cluster.Nodes[0];
         await StartServerManuallyAsync(node);
         var postmaster = node.FindPostmasterPid();

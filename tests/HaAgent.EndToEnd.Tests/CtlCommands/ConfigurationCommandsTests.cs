@@ -129,8 +129,8 @@ public class ConfigurationCommandsTests(SharedClusterFixture fixture) : SharedCl
     public async Task RemoveDeletesCluster_OnlyAfterConfirmation()
     {
         const string OtherScope = "old";
-        await Cluster.Etcd.WriteAsync($"/service/{OtherScope}/initialize", "7");
-        await Cluster.Etcd.WriteAsync($"/service/{OtherScope}/config", "{}");
+        await Cluster.Dcs.WriteAsync($"/service/{OtherScope}/initialize", "7");
+        await Cluster.Dcs.WriteAsync($"/service/{OtherScope}/config", "{}");
         AssertContains(
             "Error: Cluster names specified do not match",
             await RunCtlWithInputAsync("new\n", 1, "remove", OtherScope)
@@ -142,9 +142,9 @@ public class ConfigurationCommandsTests(SharedClusterFixture fixture) : SharedCl
             await InterruptAsync(removing);
         }
 
-        Assert.Equal(2, (await Cluster.Etcd.ReadAllAsync($"/service/{OtherScope}/")).Count);
+        Assert.Equal(2, (await Cluster.Dcs.ReadAllAsync($"/service/{OtherScope}/")).Count);
         await RunCtlWithInputAsync($"{OtherScope}\nYes I am aware\n", 0, "remove", OtherScope);
-        Assert.Empty(await Cluster.Etcd.ReadAllAsync($"/service/{OtherScope}/"));
+        Assert.Empty(await Cluster.Dcs.ReadAllAsync($"/service/{OtherScope}/"));
         Assert.NotNull(await Cluster.ReadDcsKeyAsync("leader"));
     }
 }

@@ -76,7 +76,7 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
     [Fact]
     public async Task TimesOut_WhenDcsHangs()
     {
-        Cluster.Etcd.Members[0].Freeze();
+        Cluster.Dcs.Members[0].Freeze();
         try
         {
             var outputs = await Task.WhenAll(
@@ -92,7 +92,7 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
         }
         finally
         {
-            Cluster.Etcd.Members[0].Thaw();
+            Cluster.Dcs.Members[0].Thaw();
         }
 
         await Cluster.WaitForLeaderAsync(Leader, LongTimeout); // an outage shorter than the TTL changes nothing

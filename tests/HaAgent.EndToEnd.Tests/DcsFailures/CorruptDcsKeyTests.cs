@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
@@ -47,6 +48,10 @@ public class CorruptDcsKeyTests : ClusterTestBase
         await WriteAsync("failover", $$"""{"leader":"{{leader.Name}}","scheduled_at":"{{MaxTimestamp}}"}""");
         await WriteAsync("members/ghost", UnpairedSurrogateJson);
         await WriteAsync("members/\u001b[2J\nforged", "{}");
+        if (Cluster.Dcs.Kind != TestDcsKind.Etcd)
+        {
+            return;
+        }
 
         // Write two member names that are not valid UTF-8. A lenient decoder would treat them as the same name.
         foreach (var lastByte in (string[])["376", "377"])
@@ -122,5 +127,5 @@ public class CorruptDcsKeyTests : ClusterTestBase
         );
 
     private Task WriteAsync(string key, string value) =>
-        Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/{key}", value);
+        Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/{key}", value);
 }

@@ -24,7 +24,7 @@ public class EtcdV2MigrationTests : ClusterTestBase
             new ClusterOptions
             {
                 Nodes = 1,
-                SharedEtcd = etcd,
+                SharedDcs = etcd,
                 LocalOverrides = BuildEtcdSection("etcd", etcd),
             }
         );

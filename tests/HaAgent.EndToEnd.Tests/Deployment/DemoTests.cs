@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
@@ -11,27 +12,31 @@ namespace HaAgent.EndToEnd.Tests.Deployment;
 public class DemoTests
 {
     /// <summary>The ports that the demo uses if they are free.</summary>
-    private static readonly int[] PreferredPorts = [8008, 8009, 8010, 5432, 5433, 5434, 2379, 5000, 5001, 7000];
+    private static readonly int[] PreferredPorts = [8008, 8009, 8010, 5432, 5433, 5434, 2379, 8500, 5000, 5001, 7000];
 
     [Fact]
     public async Task FailsOver_WithBusyPortsAndSpaceInPathAsUnprivilegedUser()
     {
-        // These properties skip the test if etcd, HAProxy or PostgreSQL is not installed. The demo runs in a separate
-        // process and could only fail.
-        _ = (InstalledPrograms.Etcd, InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
+        // These properties skip the test if the DCS, HAProxy or PostgreSQL is not installed. The demo runs in a
+        // separate process and could only fail.
+        var usesConsul = TestDcs.Selected == TestDcsKind.Consul;
+        var dcsProgram = usesConsul ? InstalledPrograms.Consul : InstalledPrograms.Etcd;
+        _ = (InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
         using var directory = TempDirectory.Create("demo", withSpace: true);
         Assert.Contains(' ', directory.Path);
         var executable = CopyExecutable(directory, AgentBinaries.Demo);
+        var dcsDirectory = Path.GetDirectoryName(CopyExecutable(directory, dcsProgram));
         var listeners = PreferredPorts.Select(TryListen).ToList();
         CommandResult result;
         try
         {
             result = await CommandRunner.RunAsync(
                 executable,
-                ["--failover"],
+                ["--failover", "--dcs", usesConsul ? "consul" : "etcd"],
                 TimeSpan.FromSeconds(150),
                 environment: new Dictionary<string, string?>
                 {
+                    ["PATH"] = $"{dcsDirectory}:{Environment.GetEnvironmentVariable("PATH")}",
                     ["HAAGENT_BIN"] = CopyExecutable(directory, AgentBinaries.Agent),
                     ["HAAGENTCTL_BIN"] = CopyExecutable(directory, AgentBinaries.Ctl),
                     ["HAAGENT_TEST_ROOT"] = directory.CreateSubdirectory("run"),

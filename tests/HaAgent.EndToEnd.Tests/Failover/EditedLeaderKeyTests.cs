@@ -58,7 +58,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
     }
 
     private Task WriteLeaderKeyAsync(TestNode node) =>
-        Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/leader", node.Name);
+        Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/leader", node.Name);
 
     private Task WaitUntilLeaderKeyHasLeaseAsync() =>
         Eventually.HoldsAsync("a primary holds the leader key with a lease", RecoveryTimeout, async () =>

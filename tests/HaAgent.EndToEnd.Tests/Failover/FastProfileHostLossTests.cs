@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
@@ -20,7 +21,7 @@ public class FastProfileHostLossTests : ClusterTestBase
     public async Task UsesShortLeaseOnEachLeader_WhenTwoHostsAreLostInTurn(string mode, string standbyStates)
     {
         await using var network = await CreateNetworkAsync();
-        var options = ClusterOptions.FastProfile with { Network = network };
+        var options = ClusterOptions.FastProfile with { Dcs = TestDcsKind.Etcd, Network = network };
         options.DcsOverrides["synchronous_mode"] = mode;
         await StartAsync(options);
         await using var writer = StartWriterOnEachNode();
@@ -50,7 +51,7 @@ public class FastProfileHostLossTests : ClusterTestBase
     public async Task FailsOver_WhenLostHostAlsoRanEtcdLeader()
     {
         await using var network = await CreateNetworkAsync();
-        await StartAsync(ClusterOptions.FastProfile with { Network = network, EtcdMembers = 3 });
+        await StartAsync(ClusterOptions.FastProfile with { Dcs = TestDcsKind.Etcd, Network = network, DcsMembers = 3 });
         var leader = await WaitForShortLeaseAsync("async,async");
         await using var writer = StartWriterOnEachNode();
         await writer.WaitForCommitAsync(ShortTimeout);

@@ -113,7 +113,7 @@ public class HealthyCandidateTests : ClusterTestBase
         await Eventually.HoldsAsync("the failsafe key lists the standby", ShortTimeout, async () =>
             (await leader.Rest.GetAsync("/failsafe")) is { StatusCode: 200, Json: JsonObject { Count: 2 } }
         );
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await Eventually.HoldsAsync("the standby has given a promise", LongTimeout, async () =>
             (await standby.Rest.GetStatusAsync())?["failsafe_mode_is_active"] is not null
         );

@@ -52,7 +52,7 @@ public class PgCtlWrapperTests : ClusterTestBase
     {
         if ((await Cluster.ReadDcsKeyAsync("leader"))?.Value == "a" && await Cluster["a"].IsWritableAsync())
         {
-            await Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/failover", """{"leader":"a","member":"b"}""");
+            await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/failover", """{"leader":"a","member":"b"}""");
         }
     }
 

@@ -18,7 +18,7 @@ public class PrimaryHostLossTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
 
         var key = await Cluster.ReadLeaderKeyAsync();
-        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(key);
+        var remainingTtl = await Cluster.Dcs.GetRemainingTtlAsync(key);
         var lostAt = Clock.GetTimestamp();
         await oldLeader.KillHostAsync();
 
@@ -45,21 +45,21 @@ public class PrimaryHostLossTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task KeepsRows_WhenEtcdLeaderFailsAtTheSameTime()
+    public async Task KeepsRows_WhenDcsLeaderFailsAtTheSameTime()
     {
-        var options = new ClusterOptions { EtcdMembers = 3 };
+        var options = new ClusterOptions { DcsMembers = 3 };
         var oldLeader = await StartAsync(options);
         await Cluster.EnableQuorumCommitAsync();
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        var etcdLeader = await Cluster.Etcd.GetLeaderAsync();
-        await Task.WhenAll(etcdLeader.KillAsync(), oldLeader.KillHostAsync());
+        var dcsLeader = await Cluster.Dcs.GetLeaderAsync();
+        await Task.WhenAll(dcsLeader.KillAsync(), oldLeader.KillHostAsync());
 
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);
         await writer.WaitForCommitAsync(ShortTimeout);
         TestArtifacts.RecordMeasurement(
-            $"write interruption after losing a host and the etcd leader, ttl {options.TtlSeconds}",
+            $"write interruption after losing a host and the DCS leader, ttl {options.TtlSeconds}",
             writer.GetLongestInterruption().Duration,
             $"ttl + 5 s = {options.TtlSeconds + 5} s"
         );

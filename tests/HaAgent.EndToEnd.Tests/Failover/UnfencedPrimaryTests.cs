@@ -18,7 +18,7 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await writer.WaitForCommitAsync(LongTimeout);
 
         await oldPrimary.KillAgentAndGuardAsync();
-        await Cluster.Etcd.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
+        await Cluster.Dcs.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
         var wasPromoted = (await Task.WhenAll(replicas.Select(BecomesWritableAsync))).Contains(true);
         await writer.WaitForCommitAsync(ShortTimeout);
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.Faults;
 
@@ -27,7 +28,7 @@ public class FastProfileSoakTests : ClusterTestBase
     [Fact(Explicit = true)]
     public async Task KeepsPrimary_WhenEtcdRestartsOnSaturatedMachine()
     {
-        var options = ClusterOptions.FastProfile with { EtcdMembers = 3 };
+        var options = ClusterOptions.FastProfile with { Dcs = TestDcsKind.Etcd, DcsMembers = 3 };
         options.DcsOverrides["synchronous_mode"] = "on";
         var leader = await StartAsync(options);
         await Cluster.WaitForTtlAsync(5, ShortTimeout);

@@ -16,7 +16,7 @@ internal sealed record LeaderFault(
     Func<LeaderFaultContext, Task> Repair
 )
 {
-    public const string EtcdQuorumLoss = "etcd loses its quorum";
+    public const string DcsQuorumLoss = "the DCS loses its quorum";
 
     public static readonly IReadOnlyList<LeaderFault> All =
     [
@@ -40,19 +40,19 @@ internal sealed record LeaderFault(
             StartAgentAsync
         ),
         new(
-            "the host is partitioned from etcd and the standbys",
+            "the host is partitioned from the DCS and the standbys",
             context => context.Network.IsolateAsync(context.Leader.Name),
             WaitForNewLeaderAsync,
             ReconnectAsync
         ),
         new(
-            "the host is partitioned from etcd only",
-            context => context.Network.IsolateFromEtcdAsync(context.Leader.Name),
+            "the host is partitioned from the DCS only",
+            context => context.Network.IsolateFromDcsAsync(context.Leader.Name),
             WaitForNewLeaderAsync,
             ReconnectAsync
         ),
-        new(EtcdQuorumLoss, KillEtcdQuorumAsync, WaitUntilNoNodeIsWritableAsync, context =>
-            RunSynchronously(context.Cluster.Etcd.StartAll)
+        new(DcsQuorumLoss, KillDcsQuorumAsync, WaitUntilNoNodeIsWritableAsync, context =>
+            RunSynchronously(context.Cluster.Dcs.StartAll)
         ),
     ];
 
@@ -92,8 +92,8 @@ internal sealed record LeaderFault(
 
     private static Task StartAgentAsync(LeaderFaultContext context) => RunSynchronously(() => context.Leader.Start());
 
-    private static Task KillEtcdQuorumAsync(LeaderFaultContext context) =>
-        Task.WhenAll(context.Cluster.Etcd.Members.Take(2).Select(member => member.KillAsync()));
+    private static Task KillDcsQuorumAsync(LeaderFaultContext context) =>
+        Task.WhenAll(context.Cluster.Dcs.Members.Take(2).Select(member => member.KillAsync()));
 
     internal static Task RunSynchronously(Action action)
     {

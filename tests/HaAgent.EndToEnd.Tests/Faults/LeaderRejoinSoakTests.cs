@@ -15,7 +15,7 @@ public class LeaderRejoinSoakTests : ClusterTestBase, IAsyncLifetime
     private static readonly LeaderFault[] Faults =
     [
         // A loss of the etcd quorum need not change the leader, so no node would have to rejoin.
-        .. LeaderFault.All.Where(fault => fault.Name != LeaderFault.EtcdQuorumLoss),
+        .. LeaderFault.All.Where(fault => fault.Name != LeaderFault.DcsQuorumLoss),
         new(
             "the host is lost for two promotions",
             context => context.Leader.KillHostAsync(),
@@ -41,7 +41,7 @@ public class LeaderRejoinSoakTests : ClusterTestBase, IAsyncLifetime
             new ClusterOptions
             {
                 Network = _network,
-                EtcdMembers = 3,
+                DcsMembers = 3,
                 VolumeMebibytes = 800,
             }
         );

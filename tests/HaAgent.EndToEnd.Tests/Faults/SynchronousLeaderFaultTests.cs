@@ -7,7 +7,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Faults;
 
 /// <summary>
-/// Makes the leader fail repeatedly in a cluster of three hosts and three etcd members, and checks that synchronous
+/// Makes the leader fail repeatedly in a cluster of three hosts and three DCS members, and checks that synchronous
 /// replication loses no acknowledged commit.
 /// </summary>
 public class SynchronousLeaderFaultTests : ClusterTestBase, IAsyncLifetime
@@ -28,7 +28,7 @@ public class SynchronousLeaderFaultTests : ClusterTestBase, IAsyncLifetime
             new ClusterOptions
             {
                 Network = _network,
-                EtcdMembers = 3,
+                DcsMembers = 3,
                 DcsOverrides = new JsonObject { ["synchronous_mode"] = mode },
             }
         );

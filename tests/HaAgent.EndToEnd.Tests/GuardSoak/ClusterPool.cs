@@ -1,6 +1,6 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
@@ -15,7 +15,7 @@ public sealed class ClusterPool : IAsyncDisposable
     private const int MaxConcurrentStarts = 4;
 
     private readonly List<TestCluster> _clusters = [];
-    private EtcdServers? _etcd;
+    private DcsServers? _dcs;
     private Task? _start;
 
     /// <summary>
@@ -27,9 +27,9 @@ public sealed class ClusterPool : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clusters.Select(cluster => cluster.DisposeAsync().AsTask()));
-        if (_etcd is not null)
+        if (_dcs is not null)
         {
-            await _etcd.DisposeAsync();
+            await _dcs.DisposeAsync();
         }
     }
 
@@ -84,7 +84,7 @@ public sealed class ClusterPool : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        _etcd = await EtcdServers.StartAsync();
+        _dcs = await ClusterDcs.StartAsync(new ClusterOptions());
         foreach (var batch in Enumerable.Range(0, GuardSoakSize.Configured.Clusters).Chunk(MaxConcurrentStarts))
         {
             await Task.WhenAll(batch.Select(StartClusterAsync));
@@ -98,7 +98,7 @@ public sealed class ClusterPool : IAsyncDisposable
             {
                 Scope = $"fleet{index}",
                 Nodes = 2,
-                SharedEtcd = _etcd,
+                SharedDcs = _dcs,
                 UseWitness = false, // MonitoredCluster checks for split brain instead
                 LoopWaitSeconds = 1 + (index % 5),
                 RetryTimeoutSeconds = 3 + (index % 3),

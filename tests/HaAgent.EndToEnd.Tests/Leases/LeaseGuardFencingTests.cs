@@ -25,7 +25,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(oldLeader.Agent.Pid, Signal.Stop);
         await WaitUntilPostgresHasExitedAsync(oldLeader);
-        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(key);
+        var remainingTtl = await Cluster.Dcs.GetRemainingTtlAsync(key);
         Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader")); // the lease has not expired yet
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);
         await AssertWritableAsync(successor.Name);
@@ -75,10 +75,10 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(leader.Agent.Pid, Signal.Stop);
         await Eventually.HoldsAsync("half of the lease has passed", LongTimeout, async () =>
-            await Cluster.Etcd.GetRemainingTtlAsync(key) < TimeSpan.FromSeconds(10)
+            await Cluster.Dcs.GetRemainingTtlAsync(key) < TimeSpan.FromSeconds(10)
         );
         Send(leader.Agent.Pid, Signal.Continue);
-        await Cluster.Etcd.WaitForRenewalAsync(key, ShortTimeout);
+        await Cluster.Dcs.WaitForRenewalAsync(key, ShortTimeout);
 
         await leader.KillAgentAsync();
         leader.Start();
@@ -86,7 +86,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
             await leader.Rest.CheckHealthAsync("/primary") == 200
         );
         await Eventually.HoldsAsync("the killed agent's lease has expired", LongTimeout, async () =>
-            await Cluster.Etcd.GetRemainingTtlAsync(key) < TimeSpan.Zero
+            await Cluster.Dcs.GetRemainingTtlAsync(key) < TimeSpan.Zero
         );
         Assert.Equal(postmaster, leader.FindPostmasterPid());
         Assert.Equal(guard, GetGuardPid(leader));
@@ -146,11 +146,11 @@ public class LeaseGuardFencingTests : ClusterTestBase
         var key = await Cluster.ReadLeaderKeyAsync();
         await leader.KillAgentAsync();
         await Eventually.HoldsAsync("the killed agent's lease is about to expire", LongTimeout, async () =>
-            await Cluster.Etcd.GetRemainingTtlAsync(key) < TimeSpan.FromSeconds(9)
+            await Cluster.Dcs.GetRemainingTtlAsync(key) < TimeSpan.FromSeconds(9)
         );
         var measuredAt = Clock.GetTimestamp();
-        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(key) + TimeSpan.FromSeconds(1); // etcd rounds down
-        await Cluster.Etcd.KillAllAsync();
+        var remainingTtl = await Cluster.Dcs.GetRemainingTtlAsync(key) + TimeSpan.FromSeconds(1); // etcd rounds down
+        await Cluster.Dcs.KillAllAsync();
 
         // The new agent does not find the old deadline in its new run directory, so it would let the primary run for
         // another ten seconds. The old guard must still fence the primary in time.
@@ -174,8 +174,8 @@ public class LeaseGuardFencingTests : ClusterTestBase
             $"The server was writable for {Clock.GetElapsedTime(measuredAt)}, but its lease had only {remainingTtl} left."
         );
 
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await Eventually.HoldsAsync("only the guard of the new agent is left", LongTimeout, () =>
             FindGuardPids(leader).Count == 0 && FindGuardPids(leader, newRunDirectory).Count == 1

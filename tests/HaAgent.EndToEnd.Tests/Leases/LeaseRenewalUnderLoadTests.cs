@@ -44,7 +44,7 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
             var started = Clock.GetTimestamp();
             while (Clock.GetElapsedTime(started) < Duration)
             {
-                remainingTtls.Add(await Cluster.Etcd.GetRemainingTtlAsync(key));
+                remainingTtls.Add(await Cluster.Dcs.GetRemainingTtlAsync(key));
                 await Eventually.WaitUntilElapsedAsync(Clock.GetTimestamp(), TimeSpan.FromMilliseconds(100));
             }
 

@@ -61,9 +61,9 @@ public class AgentExitTests : ClusterTestBase
         Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, adopted.CreateRevision));
         Assert.NotEqual(key.Lease, adopted.Lease);
         await Eventually.HoldsAsync("the killed agent's lease has expired", LongTimeout, async () =>
-            await Cluster.Etcd.GetRemainingTtlAsync(key) < TimeSpan.Zero
+            await Cluster.Dcs.GetRemainingTtlAsync(key) < TimeSpan.Zero
         );
-        await Cluster.Etcd.WaitForRenewalAsync(adopted, ShortTimeout);
+        await Cluster.Dcs.WaitForRenewalAsync(adopted, ShortTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         TestArtifacts.RecordMeasurement(
             "longest write interruption when the agent is killed and restarted",

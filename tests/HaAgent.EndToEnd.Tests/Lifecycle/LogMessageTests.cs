@@ -1,6 +1,7 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.Lifecycle;
 
@@ -63,22 +64,24 @@ public class LogMessageTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task ReportsCauseOnceAndRecovery_WhenEtcdLosesQuorum()
+    public async Task ReportsCauseOnceAndRecovery_WhenDcsLosesQuorum()
     {
-        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
-        var lostMembers = Cluster.Etcd.Members.Skip(1).ToList();
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
+        var dcs = Cluster.Dcs.Kind.GetName();
+        var lostMembers = Cluster.Dcs.Members.Skip(1).ToList();
 
         await Task.WhenAll(lostMembers.Select(member => member.KillAsync()));
         await WaitForLineAsync(leader, "demoted self because DCS is not accessible");
-        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, "etcd is unavailable")));
+        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, " is unavailable")));
         lostMembers.ForEach(member => member.Start());
-        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, "etcd is available again")));
+        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, $"{dcs} is available again")));
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
 
         foreach (var node in Cluster.Nodes)
         {
-            var report = Assert.Single(FindLines(node, "etcd is unavailable"));
+            var report = Assert.Single(FindLines(node, " is unavailable"));
+            Assert.Contains(dcs, report, StringComparison.Ordinal);
             Assert.Contains("quorum", report, StringComparison.Ordinal);
             Assert.Empty(FindLines(node, "The watch on"));
             Assert.Empty(FindLines(node, "Switching from etcd endpoint"));

@@ -46,7 +46,7 @@ public class PostgresLogTests : ClusterTestBase
         }
 
         await node.QueryAsync("DO $$ BEGIN RAISE LOG 'the newest line'; END $$");
-        await Cluster.Etcd.WaitForRenewalAsync((await Cluster.ReadDcsKeyAsync("leader"))!, LongTimeout);
+        await Cluster.Dcs.WaitForRenewalAsync((await Cluster.ReadDcsKeyAsync("leader"))!, LongTimeout);
         await AssertWritableAsync(node.Name);
 
         node.Blocker.Release();

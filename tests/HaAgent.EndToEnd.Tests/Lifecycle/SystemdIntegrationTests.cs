@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Lifecycle;
@@ -67,22 +68,22 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task ReportsReady_WhenEtcdIsDownAtStartup()
+    public async Task ReportsReady_WhenDcsIsDownAtStartup()
     {
         await PrepareAsync(Options);
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         var ready = await systemd.WaitForAsync("that it is ready without the DCS", 0, ShortTimeout, n =>
             n.IsSet("READY")
         );
-        Assert.StartsWith("waiting on etcd (", ready["STATUS"], StringComparison.Ordinal);
+        Assert.StartsWith($"waiting on {Cluster.Dcs.Kind.GetName()} (", ready["STATUS"], StringComparison.Ordinal);
         await WaitForWatchdogPingsAsync(systemd, 2);
 
         // A reload must also complete while etcd is down.
         await AssertReloadAsync(systemd);
 
-        Cluster.Etcd.StartAll();
+        Cluster.Dcs.StartAll();
         await systemd.WaitForAsync("that it is the leader", ready.Order, LongTimeout, n =>
             n["STATUS"]?.Contains("the leader with the lock", StringComparison.Ordinal) == true
         );
@@ -91,14 +92,14 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task KeepsSendingWatchdogPings_DuringEtcdOutage()
+    public async Task KeepsSendingWatchdogPings_DuringDcsOutage()
     {
         await PrepareAsync(Options);
         await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(LongTimeout);
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await WaitForWatchdogPingsAsync(systemd, 5);
         await AssertWritableAsync(Node.Name);
 

@@ -53,10 +53,10 @@ public class PauseModeTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
 
         Assert.Equal(0, await leader.StopAsync(LongTimeout));
-        await Cluster.Etcd.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
+        await Cluster.Dcs.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
         await Cluster.WaitForCyclesAsync(3, LongTimeout);
         Assert.Null(await Cluster.ReadDcsKeyAsync("leader"));
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         foreach (var replica in Cluster.Nodes.Where(n => n != leader))
         {
             await Eventually.HoldsAsync($"{replica.Name} reports that the DCS is unavailable", LongTimeout, async () =>
@@ -66,8 +66,8 @@ public class PauseModeTests : ClusterTestBase
 
         await writer.WaitForCommitAsync(ShortTimeout);
         await AssertWritableAsync(leader.Name);
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         leader.Start();
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
         Assert.Equal("", writer.FirstFailure);

@@ -106,7 +106,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
             node.ReadLogTail().Contains("This agent joins if their lease expires", StringComparison.Ordinal)
         );
         Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
-        await Cluster.Etcd.RevokeLeaseAsync(key);
+        await Cluster.Dcs.RevokeLeaseAsync(key);
         await Cluster.WaitForLeaderAsync(node, LongTimeout);
     }
 

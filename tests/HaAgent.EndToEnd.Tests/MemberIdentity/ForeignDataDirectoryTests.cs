@@ -18,7 +18,7 @@ public class ForeignDataDirectoryTests : ClusterTestBase
         Assert.Equal(0, await node.StopAsync(LongTimeout));
         if (await Cluster.ReadDcsKeyAsync($"members/{node.Name}") is { } memberKey)
         {
-            await Cluster.Etcd.RevokeLeaseAsync(memberKey);
+            await Cluster.Dcs.RevokeLeaseAsync(memberKey);
         }
 
         Directory.Delete(node.DataDirectory, recursive: true);
@@ -75,7 +75,7 @@ public class ForeignDataDirectoryTests : ClusterTestBase
     /// </summary>
     private async Task<List<(string Key, long Revision)>> ReadStableKeysAsync() =>
         [
-            .. (await Cluster.Etcd.ReadAllAsync($"/service/{Cluster.Scope}/"))
+            .. (await Cluster.Dcs.ReadAllAsync($"/service/{Cluster.Scope}/"))
                 .Where(pair =>
                     !pair.Key.EndsWith("/status", StringComparison.Ordinal)
                     && !pair.Key.Contains("/members/", StringComparison.Ordinal)

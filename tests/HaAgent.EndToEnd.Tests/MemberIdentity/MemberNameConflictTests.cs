@@ -55,12 +55,12 @@ public class MemberNameConflictTests : ClusterTestBase
     /// the published address. It must not mistake itself for another member with the same name.
     /// </summary>
     [Fact]
-    public async Task AcceptsRestartedAgent_WhenEtcdRespondsLate()
+    public async Task AcceptsRestartedAgent_WhenDcsRespondsLate()
     {
         var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
         var (postmaster, key) = (leader.FindPostmasterPid(), await Cluster.ReadLeaderKeyAsync());
         await leader.KillAgentAsync();
-        await StartWhileEtcdIsSuspendedAsync(leader);
+        await StartWhileDcsIsSuspendedAsync(leader);
 
         await Eventually.HoldsAsync("the node is the leader again", LongTimeout, async () =>
             await leader.Rest.CheckHealthAsync("/primary") == 200
@@ -71,13 +71,13 @@ public class MemberNameConflictTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task SecondAgentExits_WhenEtcdRespondsLate()
+    public async Task SecondAgentExits_WhenDcsRespondsLate()
     {
         var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
         var other = Cluster.Nodes.Single(node => node != leader);
         await other.KillAgentAsync();
         other.WriteConfiguration(other.Configuration with { Name = leader.Name });
-        await StartWhileEtcdIsSuspendedAsync(other);
+        await StartWhileDcsIsSuspendedAsync(other);
 
         Assert.Equal(1, await other.Agent.WaitForExitAsync(LongTimeout));
         Assert.Contains($":{leader.Configuration.RestPort}", other.ReadLogTail(), StringComparison.Ordinal);
@@ -87,9 +87,9 @@ public class MemberNameConflictTests : ClusterTestBase
     }
 
     /// <summary>Starts the agent so that its HA loop and REST API are running before etcd responds.</summary>
-    private async Task StartWhileEtcdIsSuspendedAsync(TestNode node)
+    private async Task StartWhileDcsIsSuspendedAsync(TestNode node)
     {
-        foreach (var member in Cluster.Etcd.Members)
+        foreach (var member in Cluster.Dcs.Members)
         {
             member.Freeze();
         }
@@ -98,7 +98,7 @@ public class MemberNameConflictTests : ClusterTestBase
         await Eventually.HoldsAsync("the REST API responds", ShortTimeout, async () =>
             (await node.Rest.GetAsync("/liveness")).StatusCode == 200
         );
-        foreach (var member in Cluster.Etcd.Members)
+        foreach (var member in Cluster.Dcs.Members)
         {
             member.Thaw();
         }

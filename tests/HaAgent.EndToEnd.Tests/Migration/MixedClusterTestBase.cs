@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Patroni;
 using HaAgent.Testing.Processes;
 using Npgsql;
@@ -33,6 +34,8 @@ public abstract class MixedClusterTestBase(PatroniRelease release) : ClusterTest
 
     protected PatroniRelease Release => release;
 
+    protected virtual TestDcsKind Dcs => TestDcs.Selected;
+
     /// <summary>Starts one node for each product, and returns the first node, which is the leader.</summary>
     protected async Task<TestNode> StartAsync(JsonObject settings, params Product[] products)
     {
@@ -48,6 +51,7 @@ public abstract class MixedClusterTestBase(PatroniRelease release) : ClusterTest
         await PrepareAsync(
             new ClusterOptions
             {
+                Dcs = Dcs,
                 Nodes = products.Length,
                 Password = PatroniInstallation.SuperuserPassword,
                 TtlSeconds = (int)Ttl.TotalSeconds,

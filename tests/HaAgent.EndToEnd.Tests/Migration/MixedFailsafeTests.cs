@@ -9,11 +9,11 @@ public class NewestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Newe
 
 public class OldestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Oldest);
 
-/// <summary>Tests that each agent acknowledges a leader that runs the other agent while etcd is unavailable.</summary>
+/// <summary>Tests that each agent acknowledges a leader that runs the other agent while the DCS is unavailable.</summary>
 public abstract class MixedFailsafeTests(PatroniRelease release) : MixedClusterTestBase(release)
 {
     [Fact]
-    public async Task KeepsEitherPrimaryWritable_WhileEtcdIsDown()
+    public async Task KeepsEitherPrimaryWritable_WhileDcsIsDown()
     {
         var first = await StartAsync(new JsonObject { ["failsafe_mode"] = true }, Product.HaAgent, Product.Patroni);
         var second = Cluster.Nodes[1];
@@ -36,11 +36,11 @@ public abstract class MixedFailsafeTests(PatroniRelease release) : MixedClusterT
         await writer.WaitForCommitAsync(StepTimeout);
         var failuresBefore = writer.FailureCount;
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await Eventually.WaitUntilElapsedAsync(TimeProvider.System.GetTimestamp(), Ttl);
         await writer.WaitForCommitAsync(ShortTimeout);
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         await Cluster.WaitForCyclesAsync(3, StepTimeout);
 
         await AssertWritableAsync(leader.Name);

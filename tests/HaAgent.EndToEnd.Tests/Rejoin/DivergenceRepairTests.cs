@@ -122,7 +122,7 @@ public class DivergenceRepairTests : ClusterTestBase
         Assert.Equal(503, await oldPrimary.Rest.CheckHealthAsync("/replica"));
         Assert.Equal(503, await oldPrimary.Rest.CheckHealthAsync("/read-only"));
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await Eventually.HoldsAsync("the node reports that the DCS is unavailable", LongTimeout, async () =>
             (await oldPrimary.GetDecisionReasonAsync())?.Contains("DCS is not accessible", StringComparison.Ordinal)
             == true

@@ -56,7 +56,7 @@ public class LogicalSubscriptionTests : ClusterTestBase
             {
                 Scope = "outside",
                 Nodes = 1,
-                SharedEtcd = Cluster.Etcd,
+                SharedDcs = Cluster.Dcs,
                 UseWitness = false,
                 Password = "secret",
             }

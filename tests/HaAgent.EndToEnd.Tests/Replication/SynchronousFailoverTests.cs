@@ -150,7 +150,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await WaitForSynchronousStandbyAsync(leader);
 
-        await Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/sync", "nonsense");
+        await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/sync", "nonsense");
         await WaitForLogAsync(leader, "/sync was changed by something other than the leader");
         var (hanging, other) = await WaitForSynchronousStandbyAsync(leader);
 

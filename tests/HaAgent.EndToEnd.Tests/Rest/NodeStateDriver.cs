@@ -261,7 +261,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         ResumeAll();
         await AssertPendingResponseAsync($"Successfully switched over to \"{B.Name}\"");
         await cluster.WaitForReplicasAsync(2, WaitTimeout);
-        await KillEtcdAsync();
+        await KillDcsAsync();
         return await WaitForStatusAsync(B, "has lost the DCS", HasLostDcs);
     }
 
@@ -285,8 +285,8 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 
     public async Task<TestNode> PauseClusterAsync()
     {
-        cluster.Etcd.StartAll();
-        await cluster.Etcd.WaitUntilHealthyAsync();
+        cluster.Dcs.StartAll();
+        await cluster.Dcs.WaitUntilHealthyAsync();
         IsClusterKnown = true;
         var leader = await cluster.WaitForLeaderAsync(WaitTimeout);
         await cluster.WaitForReplicasAsync(2, WaitTimeout);
@@ -325,7 +325,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 
     public async Task<TestNode> StopDcsInPauseAsync()
     {
-        await KillEtcdAsync();
+        await KillDcsAsync();
         return await WaitForStatusAsync(_leader!, "has lost the DCS", HasLostDcs);
     }
 
@@ -428,10 +428,10 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         Assert.Equal((200, body), (response.StatusCode, response.Body));
     }
 
-    private async Task KillEtcdAsync()
+    private async Task KillDcsAsync()
     {
         _dcsStoppedAt = TimeProvider.System.GetTimestamp();
-        await cluster.Etcd.KillAllAsync();
+        await cluster.Dcs.KillAllAsync();
     }
 
     private static void SetTags(TestNode node, JsonObject tags) =>

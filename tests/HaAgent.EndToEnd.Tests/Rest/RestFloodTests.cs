@@ -45,7 +45,7 @@ public class RestFloodTests : ClusterTestBase
         var before = (await leader.Rest.GetAsync("/metrics")).Body;
         var idle = ReadMegabytes(leader, "VmRSS");
 
-        var minRemainingTtl = await FloodAsync(leader, () => Cluster.Etcd.GetRemainingTtlAsync(key));
+        var minRemainingTtl = await FloodAsync(leader, () => Cluster.Dcs.GetRemainingTtlAsync(key));
 
         var peak = ReadMegabytes(leader, "VmHWM");
         var limit = AgentBinaries.AreNative ? NativeLimitMegabytes : idle + ManagedGrowthLimitMegabytes;

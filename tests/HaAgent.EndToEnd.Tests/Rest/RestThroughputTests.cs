@@ -49,7 +49,7 @@ public class RestThroughputTests : ClusterTestBase
         TestArtifacts.RecordMeasurement("health checks per second", baseline.RequestsPerSecond, "at least 20000");
         TestArtifacts.RecordMeasurement("p99 latency of health checks", baseline.P99Latency, "10 ms");
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         var suspended = leader.GetPostgresProcesses();
         try
         {
@@ -88,8 +88,8 @@ public class RestThroughputTests : ClusterTestBase
         }
 
         // The lease has not expired, so the node must still be the leader.
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
         await AssertWritableAsync(leader.Name);
     }

@@ -12,7 +12,7 @@ public class DcsRepairTests : DataLossTestBase
 {
     private const string RollbackMessage = "the DCS went back";
 
-    public enum EtcdFault
+    public enum DcsFault
     {
         Wipe,
         RestoreWithSameLeader,
@@ -20,20 +20,20 @@ public class DcsRepairTests : DataLossTestBase
     }
 
     [Theory]
-    [InlineData(EtcdFault.Wipe)]
-    [InlineData(EtcdFault.RestoreWithSameLeader)]
-    [InlineData(EtcdFault.RestoreWithFormerLeader)]
-    public async Task KeepsPrimaryAndRepairsKeys_WhenEtcdIsWipedOrRestored(EtcdFault fault)
+    [InlineData(DcsFault.Wipe)]
+    [InlineData(DcsFault.RestoreWithSameLeader)]
+    [InlineData(DcsFault.RestoreWithFormerLeader)]
+    public async Task KeepsPrimaryAndRepairsKeys_WhenDcsIsWipedOrRestored(DcsFault fault)
     {
         var former = await StartAsync(TwoNodes);
         var primary = GetOtherNode(former);
-        var snapshot = Path.Combine(Cluster.RootDirectory, "etcd.snapshot");
+        var snapshot = Path.Combine(Cluster.RootDirectory, "dcs.snapshot");
         await using var writer = Cluster.StartWriter(WriteInterval);
-        await Cluster.Etcd.SaveSnapshotAsync(snapshot);
+        await Cluster.Dcs.SaveSnapshotAsync(snapshot);
         await SwitchOverAsync(former, primary);
-        if (fault == EtcdFault.RestoreWithSameLeader)
+        if (fault == DcsFault.RestoreWithSameLeader)
         {
-            await Cluster.Etcd.SaveSnapshotAsync(snapshot);
+            await Cluster.Dcs.SaveSnapshotAsync(snapshot);
         }
 
         await SetWorkMemAsync(Cluster, "5MB");
@@ -42,7 +42,7 @@ public class DcsRepairTests : DataLossTestBase
         var keys = await ReadKeysAsync();
         var server = (primary.FindPostmasterPid(), await GetTimelineAsync(primary));
 
-        await (fault == EtcdFault.Wipe ? Cluster.Etcd.WipeAsync() : Cluster.Etcd.RestoreSnapshotAsync(snapshot));
+        await (fault == DcsFault.Wipe ? Cluster.Dcs.WipeAsync() : Cluster.Dcs.RestoreSnapshotAsync(snapshot));
         await Cluster.WaitForCyclesAsync(4, LongTimeout);
         await Cluster.WaitForReplicasAsync(1, RecoveryTimeout);
         await writer.WaitForCommitAsync(LongTimeout);
@@ -59,7 +59,7 @@ public class DcsRepairTests : DataLossTestBase
     }
 
     [Fact]
-    public async Task KeepsStandbyClusterManageable_WhenEtcdIsWipedDuringPause()
+    public async Task KeepsStandbyClusterManageable_WhenDcsIsWipedDuringPause()
     {
         var remote = await StartAsync(TwoNodes with { Scope = "east", Nodes = 1 });
         var west = await StartStandbyClusterAsync(remote);
@@ -69,7 +69,7 @@ public class DcsRepairTests : DataLossTestBase
         await AdvanceRevisionAsync(west);
         var pids = west.Nodes.Select(node => node.FindPostmasterPid()).ToList();
 
-        await west.Etcd.WipeAsync();
+        await west.Dcs.WipeAsync();
         await west.WaitForCyclesAsync(4, LongTimeout);
 
         await writer.StopAsync();
@@ -119,7 +119,7 @@ public class DcsRepairTests : DataLossTestBase
     {
         for (var i = 0; i < 50; i++)
         {
-            await cluster.Etcd.WriteAsync("/another-application", "value");
+            await cluster.Dcs.WriteAsync("/another-application", "value");
         }
 
         await cluster.WaitForCyclesAsync(2, LongTimeout);

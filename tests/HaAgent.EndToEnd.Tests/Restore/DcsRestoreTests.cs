@@ -17,7 +17,7 @@ public class DcsRestoreTests : DataLossTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await SaveSnapshotAndFailOverAsync(former, writer);
 
-        await Cluster.Etcd.RestoreSnapshotAsync(SnapshotFile);
+        await Cluster.Dcs.RestoreSnapshotAsync(SnapshotFile);
         former.Start();
 
         await AssertNewerTimelineSurvivesAsync(writer, former);
@@ -35,7 +35,7 @@ public class DcsRestoreTests : DataLossTestBase
         var successor = await SaveSnapshotAndFailOverAsync(former, writer);
 
         successor.Agent.Send(Signal.Stop);
-        await Cluster.Etcd.RestoreSnapshotAsync(SnapshotFile);
+        await Cluster.Dcs.RestoreSnapshotAsync(SnapshotFile);
         former.Start();
         var wasWritable = await BecomesWritableAsync(former);
         successor.Agent.Send(Signal.Continue);
@@ -44,7 +44,7 @@ public class DcsRestoreTests : DataLossTestBase
         Assert.False(wasWritable, $"{former.Name} started as primary.");
     }
 
-    private string SnapshotFile => Path.Combine(Cluster.RootDirectory, "etcd.snapshot");
+    private string SnapshotFile => Path.Combine(Cluster.RootDirectory, "dcs.snapshot");
 
     private Task<TestNode> StartClusterAsync() =>
         StartAsync(
@@ -60,7 +60,7 @@ public class DcsRestoreTests : DataLossTestBase
     private async Task<TestNode> SaveSnapshotAndFailOverAsync(TestNode former, WriterClient writer)
     {
         await WaitForSynchronousStandbyAsync(former);
-        await Cluster.Etcd.SaveSnapshotAsync(SnapshotFile);
+        await Cluster.Dcs.SaveSnapshotAsync(SnapshotFile);
         Assert.Equal(0, await former.StopAsync(LongTimeout));
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: former);
         await WaitForSynchronousStandbyAsync(successor);

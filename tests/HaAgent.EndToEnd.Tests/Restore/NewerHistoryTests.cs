@@ -44,7 +44,7 @@ public class NewerHistoryTests : DataLossTestBase
         await writer.WaitForRowsAsync(Rows, LongTimeout);
         await writer.StopAsync();
         Assert.Equal(0, await newer.StopAsync(LongTimeout));
-        await Cluster.Etcd.WipeAsync();
+        await Cluster.Dcs.WipeAsync();
         await StartAsLeaderAsync(stale);
 
         newer.Start();

@@ -39,7 +39,7 @@ public class RebuiltStandbyTests : DataLossTestBase
         var leaderKey = await Cluster.ReadLeaderKeyAsync();
         await primary.KillHostAsync();
         File.Delete(directory.GetFilePath("restored"));
-        await Cluster.Etcd.RevokeLeaseAsync(leaderKey);
+        await Cluster.Dcs.RevokeLeaseAsync(leaderKey);
 
         await AssertStandbyWaitsForPrimaryAsync(writer, primary, standby);
     }

@@ -34,7 +34,7 @@ public class ForbiddenDcsCommandTests : ClusterTestBase
         var document = JsonNode.Parse((await Cluster.ReadDcsKeyAsync("config"))!.Value)!;
         var parameters = document["postgresql"]!["parameters"] ??= new JsonObject();
         (parameters["ssl_passphrase_command"], parameters["work_mem"]) = ("echo hunter2", "9MB");
-        await Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
+        await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
 
         await Eventually.HoldsAsync("work_mem is applied", LongTimeout, async () =>
             await node.QueryAsync("SHOW work_mem") == "9MB"

@@ -26,7 +26,7 @@ public class HardenedClusterTests : ClusterTestBase
             new ClusterOptions
             {
                 Nodes = 2,
-                SharedEtcd = etcd,
+                SharedDcs = etcd,
                 Certificates = certificates,
                 LocalOverrides = LoadExample(certificates),
             }

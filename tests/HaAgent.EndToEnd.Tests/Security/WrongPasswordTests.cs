@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Security;
@@ -18,6 +19,7 @@ public class WrongPasswordTests : ClusterTestBase
 
     private static readonly ClusterOptions Options = new()
     {
+        Dcs = TestDcsKind.Etcd,
         Nodes = 1,
         UseWitness = false,
         TtlSeconds = 20,

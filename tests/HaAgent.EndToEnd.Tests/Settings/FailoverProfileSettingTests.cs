@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Settings;
@@ -12,7 +13,14 @@ public class FailoverProfileSettingTests : ClusterTestBase
     [Fact]
     public async Task FollowsEditConfigAgentRestartAndPatroniMember()
     {
-        var leader = await StartAsync(ClusterOptions.FastProfile with { Nodes = 2, DcsOverrides = [] });
+        var leader = await StartAsync(
+            ClusterOptions.FastProfile with
+            {
+                Dcs = TestDcsKind.Etcd,
+                Nodes = 2,
+                DcsOverrides = [],
+            }
+        );
         var refused = await Cluster.Ctl.RunAsync(["edit-config", "--force", "-s", "haagent.failover_profile=quick"]);
         Assert.NotEqual(0, refused.ExitCode);
         Assert.Contains("must be default or fast", refused.Err, StringComparison.Ordinal);
@@ -27,13 +35,9 @@ public class FailoverProfileSettingTests : ClusterTestBase
         leader.Start();
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         await Cluster.WaitForTtlAsync(5, ShortTimeout);
-        Assert.InRange(
-            (await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync())).TotalSeconds,
-            0,
-            5
-        );
+        Assert.InRange((await Cluster.Dcs.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync())).TotalSeconds, 0, 5);
 
-        await Cluster.Etcd.WriteAsync(
+        await Cluster.Dcs.WriteAsync(
             $"/service/{Cluster.Scope}/members/peer1",
             """{"role":"replica","state":"stopped","version":"4.1.4"}"""
         );
@@ -47,7 +51,7 @@ public class FailoverProfileSettingTests : ClusterTestBase
     [Fact]
     public async Task WarnsAboutStallOfReplica()
     {
-        var leader = await StartAsync(ClusterOptions.FastProfile with { Nodes = 2 });
+        var leader = await StartAsync(ClusterOptions.FastProfile with { Dcs = TestDcsKind.Etcd, Nodes = 2 });
         await Cluster.WaitForTtlAsync(5, ShortTimeout);
         var replica = Cluster.Nodes.Single(node => node != leader);
         var before = await GetStallCountAsync(replica);

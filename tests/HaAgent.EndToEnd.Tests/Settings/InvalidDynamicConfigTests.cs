@@ -93,7 +93,7 @@ public class InvalidDynamicConfigTests : ClusterTestBase
     {
         var document = Parse(json);
         Merge(document, Parse(patch));
-        await Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
+        await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
     }
 
     private async Task AssertRefusedAsync(TestNode node, string key, string value, string patch)

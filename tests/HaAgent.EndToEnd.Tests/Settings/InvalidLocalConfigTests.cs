@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Settings;
@@ -50,7 +51,14 @@ public class InvalidLocalConfigTests : ClusterTestBase
     [InlineData("bootstrap.dcs.ttl", """{ "bootstrap": { "dcs": { "ttl": "soon" } } }""", "'soon'")]
     public async Task NamesSetting_WhenItIsMissingOrInvalid(string setting, string change, string value = "")
     {
-        await PrepareAsync(new ClusterOptions { Nodes = 1, LocalOverrides = JsonNode.Parse(change)!.AsObject() });
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Dcs = TestDcsKind.Etcd,
+                Nodes = 1,
+                LocalOverrides = JsonNode.Parse(change)!.AsObject(),
+            }
+        );
         await AssertRefusedAsync(await RunAgentAsync(Node.ConfigurationFile), setting, value);
     }
 
@@ -182,6 +190,6 @@ public class InvalidLocalConfigTests : ClusterTestBase
             .Select(file =>
                 $"{file.FullName} {(file.Exists ? file.Length : 0)} {file.LastWriteTimeUtc:O} {file.UnixFileMode}"
             );
-        return string.Join('\n', files.Prepend($"etcd revision {await Cluster.Etcd.GetRevisionAsync()}"));
+        return string.Join('\n', files.Prepend($"DCS revision {await Cluster.Dcs.GetRevisionAsync()}"));
     }
 }

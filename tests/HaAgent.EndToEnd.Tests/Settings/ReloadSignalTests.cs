@@ -53,14 +53,14 @@ public class ReloadSignalTests : ClusterTestBase
         // Fill the agent's request queue. With etcd suspended, each switchover request stays in the queue until its DCS
         // write completes.
         var scheduledAt = TimeProvider.System.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:sszzz", null);
-        Cluster.Etcd.Members[0].Freeze();
+        Cluster.Dcs.Members[0].Freeze();
         var body = new JsonObject { ["leader"] = leader.Name, ["scheduled_at"] = scheduledAt };
         var requests = Enumerable.Range(0, 20).Select(_ => leader.Rest.PostAsync("/switchover", body)).ToList();
         var refused = await await Task.WhenAny(requests);
         Assert.Contains("Too many requests", refused.Body, StringComparison.Ordinal);
 
         Assert.True(leader.Agent.Send(Signal.Hangup));
-        Cluster.Etcd.Members[0].Thaw();
+        Cluster.Dcs.Members[0].Thaw();
 
         await Eventually.HoldsAsync("the new work_mem is applied", LongTimeout, async () =>
             await leader.QueryAsync("SHOW work_mem") == "9MB"

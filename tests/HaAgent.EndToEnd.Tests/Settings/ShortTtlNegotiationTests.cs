@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.Settings;
 
@@ -15,6 +16,7 @@ public class ShortTtlNegotiationTests : ClusterTestBase
             new ClusterOptions
             {
                 Nodes = 2,
+                Dcs = TestDcsKind.Etcd,
                 TtlSeconds = 5,
                 LoopWaitSeconds = 1,
                 RetryTimeoutSeconds = 1,
@@ -28,13 +30,9 @@ public class ShortTtlNegotiationTests : ClusterTestBase
             );
         }
 
-        Assert.InRange(
-            (await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync())).TotalSeconds,
-            0,
-            5
-        );
+        Assert.InRange((await Cluster.Dcs.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync())).TotalSeconds, 0, 5);
 
-        await Cluster.Etcd.WriteAsync(
+        await Cluster.Dcs.WriteAsync(
             $"/service/{Cluster.Scope}/members/peer1",
             """{"role":"replica","state":"stopped","version":"4.1.4"}"""
         );
@@ -53,7 +51,7 @@ public class ShortTtlNegotiationTests : ClusterTestBase
                 StringComparison.Ordinal
             )
         );
-        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync());
+        var remainingTtl = await Cluster.Dcs.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync());
         Assert.True(remainingTtl > TimeSpan.FromSeconds(10), $"the lease has {remainingTtl} left");
         await AssertWritableAsync(leader.Name);
         await AssertNoSplitBrainAsync();

@@ -100,7 +100,7 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
                 Scope = name,
                 Nodes = 1,
                 Names = [name],
-                SharedEtcd = standbyCluster is null ? null : Cluster.Etcd,
+                SharedDcs = standbyCluster is null ? null : Cluster.Dcs,
                 UseWitness = false,
                 LoopWaitSeconds = 1,
                 DcsOverrides = dcs,

@@ -98,7 +98,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
                 Scope = "west",
                 Nodes = 1,
                 Names = ["x"],
-                SharedEtcd = Cluster.Etcd,
+                SharedDcs = Cluster.Dcs,
                 UseWitness = false,
                 DcsOverrides = new() { ["standby_cluster"] = section },
             }

@@ -216,7 +216,7 @@ public class TwoDataCenterTests : ClusterTestBase
                 Scope = "west",
                 Nodes = 2,
                 Names = ["x", "y"],
-                SharedEtcd = Cluster.Etcd,
+                SharedDcs = Cluster.Dcs,
                 DcsOverrides = new() { ["standby_cluster"] = section },
             }
         );

@@ -31,7 +31,7 @@ public abstract class ClusterTestBase : IAsyncLifetime
     {
         GC.SuppressFinalize(this);
 
-        // Dispose in reverse order, because a later cluster may use the etcd of the first one.
+        // Dispose in reverse order, because a later cluster may use the DCS of the first one.
         foreach (var cluster in Enumerable.Reverse(_clusters))
         {
             if (TestContext.Current.TestState?.Result == TestResult.Failed)
@@ -58,7 +58,7 @@ public abstract class ClusterTestBase : IAsyncLifetime
         return await _clusters[^1].WaitForLeaderAsync(ShortTimeout);
     }
 
-    /// <summary>Starts etcd and writes the configuration files, but starts no agent.</summary>
+    /// <summary>Starts the DCS and writes the configuration files, but starts no agent.</summary>
     protected async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
         _clusters.Add(await TestCluster.PrepareAsync(options));

@@ -13,8 +13,10 @@ public sealed record AgentConfiguration
     public required string Name { get; init; }
     public required int RestPort { get; init; }
     public required int PostgresPort { get; init; }
-    public required IReadOnlyList<string> EtcdHosts { get; init; }
     public required string DataDirectory { get; init; }
+
+    /// <summary>An object whose only key is the section of the DCS, such as <c>etcd3</c> or <c>consul</c>.</summary>
+    public required JsonObject DcsSection { get; init; }
 
     /// <summary>The directory for the Unix socket, the password file and the agent's other runtime files.</summary>
     public required string RunDirectory { get; init; }
@@ -57,6 +59,7 @@ public sealed record AgentConfiguration
     public string Render()
     {
         var document = BuildDocument();
+        Merge(document, DcsSection);
         if (Certificates is { } certificates)
         {
             Merge(document, BuildTlsSettings(certificates));
@@ -78,10 +81,9 @@ public sealed record AgentConfiguration
                 ["connect_address"] = $"{Address}:{RestPort}",
                 ["authentication"] = BuildCredentials(RestClient.Username, RestClient.Password),
             },
-            ["etcd3"] = new JsonObject { ["hosts"] = new JsonArray([.. EtcdHosts.Select(host => (JsonNode)host)]) },
             ["bootstrap"] = new JsonObject
             {
-                ["dcs"] = BuildDcsSection(),
+                ["dcs"] = BuildDynamicSettings(),
                 ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "data-checksums"),
             },
             ["postgresql"] = BuildPostgresqlSection(),
@@ -93,7 +95,7 @@ public sealed record AgentConfiguration
             },
         };
 
-    private JsonObject BuildDcsSection()
+    private JsonObject BuildDynamicSettings()
     {
         var dcs = new JsonObject
         {

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;
 
@@ -15,6 +17,7 @@ public sealed record ClusterOptions
             LoopWaitSeconds = 10,
             RetryTimeoutSeconds = 10,
             DcsOverrides = new JsonObject { ["haagent"] = new JsonObject { ["failover_profile"] = "fast" } },
+            Consul = new ConsulSetup { MinimumSessionTtl = TimeSpan.FromSeconds(5) },
         };
 
     public string Scope { get; init; } = "batman";
@@ -23,18 +26,24 @@ public sealed record ClusterOptions
     /// <summary>The names of the nodes. There must be at least <see cref="Nodes"/> of them.</summary>
     public IReadOnlyList<string> Names { get; init; } = ["a", "b", "c", "d", "e"];
 
-    /// <summary>The number of etcd members: 1 or 3.</summary>
-    public int EtcdMembers { get; init; } = 1;
+    /// <summary>The DCS to start. Only a test that depends on a particular DCS sets this.</summary>
+    public TestDcsKind Dcs { get; init; } = TestDcs.Selected;
+
+    /// <summary>The number of etcd members or Consul servers: 1 or 3.</summary>
+    public int DcsMembers { get; init; } = 1;
+
+    /// <summary>The options of Consul. The cluster sets the number of servers, their address and directory.</summary>
+    public ConsulSetup Consul { get; init; } = new();
 
     /// <summary>
-    /// An etcd cluster that is shared with other test clusters, each under its own scope. The caller disposes it. If
-    /// null, the test cluster starts its own etcd.
+    /// A DCS that is shared with other test clusters, each under its own scope. The caller disposes it. If null, the
+    /// test cluster starts its own DCS.
     /// </summary>
-    public EtcdServers? SharedEtcd { get; init; }
+    public DcsServers? SharedDcs { get; init; }
 
     /// <summary>
-    /// A network with one host for each node name. The caller disposes the network. If null, all nodes and etcd use the
-    /// loopback address.
+    /// A network with one host for each node name. The caller disposes the network. If null, all nodes and the DCS use
+    /// the loopback address.
     /// </summary>
     public TestNetwork? Network { get; init; }
 
@@ -45,6 +54,12 @@ public sealed record ClusterOptions
 
     /// <summary>Whether to run a <see cref="WriterWitness"/>, which detects a second writable server.</summary>
     public bool UseWitness { get; init; } = true;
+
+    /// <summary>
+    /// Whether the witness commits without waiting for a synchronous standby. It then also detects an old primary that
+    /// has lost its standbys but is still writable.
+    /// </summary>
+    public bool WitnessCommitsLocally { get; init; }
 
     /// <summary>The executable of another agent, such as Patroni, or null for HaAgent.</summary>
     public string? AgentProgram { get; init; }
@@ -81,10 +96,10 @@ public sealed record ClusterOptions
 /// <summary>Ports to use if they are free. Null means any port.</summary>
 /// <param name="Rest">The REST port of the first node. The other nodes use the following ports.</param>
 /// <param name="Postgres">The PostgreSQL port of the first node. The other nodes use the following ports.</param>
-/// <param name="Etcd">The client port of the first etcd member.</param>
+/// <param name="Dcs">The client port of the first DCS member.</param>
 public sealed record PreferredPorts(
     int? Rest = null,
     int? Postgres = null,
-    int? Etcd = null,
+    int? Dcs = null,
     HaProxyPorts? HaProxy = null
 );

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;
@@ -8,8 +9,8 @@ using Npgsql;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>
-/// A real cluster on one machine: etcd, the agents with their PostgreSQL servers, and optionally HAProxy. Each cluster
-/// has its own ports and directory.
+/// A real cluster on one machine: a DCS, the agents with their PostgreSQL servers, and optionally HAProxy. Each
+/// cluster has its own ports and directory.
 /// </summary>
 public sealed class TestCluster : IAsyncDisposable
 {
@@ -30,7 +31,13 @@ public sealed class TestCluster : IAsyncDisposable
 
     public IReadOnlyList<TestNode> Nodes => _nodes;
 
-    public EtcdServers Etcd { get; private set; } = null!; // set by PrepareAsync
+    public DcsServers Dcs { get; private set; } = null!; // set by PrepareAsync
+
+    /// <summary>The DCS, for a test that has selected etcd in <see cref="ClusterOptions.Dcs"/>.</summary>
+    public EtcdServers Etcd => (EtcdServers)Dcs;
+
+    /// <summary>The DCS, for a test that has selected Consul in <see cref="ClusterOptions.Dcs"/>.</summary>
+    public ConsulServers Consul => (ConsulServers)Dcs;
 
     public HaProxyProcess? HaProxy { get; private set; }
 
@@ -47,22 +54,13 @@ public sealed class TestCluster : IAsyncDisposable
 
     public TestNode this[string name] => _nodes.Single(n => n.Name == name);
 
-    /// <summary>Starts etcd and writes the configuration files. No agent is started.</summary>
+    /// <summary>Starts the DCS and writes the configuration files. No agent is started.</summary>
     public static async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
         var cluster = new TestCluster(options, TempDirectory.Create("c", options.UseSpaceInPaths));
         try
         {
-            cluster.Etcd = options.SharedEtcd
-                ?? await EtcdServers.StartAsync(
-                    new EtcdSetup
-                    {
-                        Members = options.EtcdMembers,
-                        RootDirectory = cluster.RootDirectory,
-                        FirstPort = options.PreferredPorts.Etcd,
-                        Address = options.Network?.EtcdAddress ?? "127.0.0.1",
-                    }
-                );
+            cluster.Dcs = options.SharedDcs ?? await ClusterDcs.StartAsync(options, cluster.RootDirectory);
             foreach (var name in options.Names.Take(options.Nodes))
             {
                 cluster._nodes.Add(await cluster.CreateNodeAsync(name));
@@ -151,7 +149,7 @@ public sealed class TestCluster : IAsyncDisposable
         if (_options.UseWitness)
         {
             await leader.QueryAsync(WriterWitness.CreateTableSql);
-            Witness = WriterWitness.Start(_nodes);
+            Witness = WriterWitness.Start(_nodes, _options.WitnessCommitsLocally);
         }
 
         await WaitUntilCaughtUpAsync(leader, _nodes.Where(n => n != leader), TimeSpan.FromSeconds(20));
@@ -310,9 +308,9 @@ public sealed class TestCluster : IAsyncDisposable
 
     public string GetHaProxyConnectionString(int port) => TestNode.BuildConnectionString(_nodes[0].Configuration, port);
 
-    /// <summary>Reads a key of this cluster from etcd. Returns null if the key does not exist.</summary>
+    /// <summary>Reads a key of this cluster from the DCS. Returns null if the key does not exist.</summary>
     /// <param name="key">The key without the cluster's prefix, such as <c>leader</c> or <c>members/a</c>.</param>
-    public Task<DcsTestValue?> ReadDcsKeyAsync(string key) => Etcd.ReadAsync($"/service/{Scope}/{key}");
+    public Task<DcsTestValue?> ReadDcsKeyAsync(string key) => Dcs.ReadAsync($"/service/{Scope}/{key}");
 
     /// <summary>
     /// Waits until every running agent has completed <paramref name="count"/> more HA cycles. The DCS must be
@@ -345,7 +343,7 @@ public sealed class TestCluster : IAsyncDisposable
         // Revoking the lease of the member key also deletes the leader key if the node holds the lock.
         var member = await ReadDcsKeyAsync($"members/{node.Name}")
             ?? throw new InvalidOperationException($"{node.Name} has no member key.");
-        await Etcd.RevokeLeaseAsync(member);
+        await Dcs.RevokeLeaseAsync(member);
     }
 
     /// <summary>Waits until every running agent reports that it uses the given <c>ttl</c>.</summary>
@@ -400,7 +398,7 @@ public sealed class TestCluster : IAsyncDisposable
             await HaProxy.DisposeAsync();
         }
 
-        // Stop the agents before etcd, so that they do not start to react to a DCS outage.
+        // Stop the agents before the DCS, so that they do not start to react to its outage.
         foreach (var node in _nodes)
         {
             await node.DisposeAsync();
@@ -408,9 +406,9 @@ public sealed class TestCluster : IAsyncDisposable
             Ports.Release(node.Configuration.PostgresPort);
         }
 
-        if (Etcd is not null && Etcd != _options.SharedEtcd)
+        if (Dcs is not null && Dcs != _options.SharedDcs)
         {
-            await Etcd.DisposeAsync();
+            await Dcs.DisposeAsync();
         }
 
         foreach (var volume in _volumes.Values)
@@ -440,7 +438,7 @@ public sealed class TestCluster : IAsyncDisposable
             AllowedClients = _options.Network?.Subnet ?? "127.0.0.1/32",
             RestPort = Ports.Lease(_options.PreferredPorts.Rest + offset),
             PostgresPort = Ports.Lease(_options.PreferredPorts.Postgres + offset),
-            EtcdHosts = Etcd.Endpoints,
+            DcsSection = Dcs.BuildAgentSection(name),
             DataDirectory = Path.Combine(directory, "data"),
             RunDirectory = ServiceUser.CreateDirectory(Path.Combine(directory, "run"), OwnerOnly),
             TtlSeconds = _options.TtlSeconds,

@@ -25,15 +25,17 @@ public sealed class WriterWitness : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
     private readonly List<WitnessedWrite> _writes = [];
+    private readonly bool _commitsLocally;
     private Task _writeLoops = Task.CompletedTask;
 
-    private WriterWitness() { }
+    private WriterWitness(bool commitsLocally) => _commitsLocally = commitsLocally;
 
     public const string CreateTableSql = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
 
-    public static WriterWitness Start(IReadOnlyList<TestNode> nodes)
+    /// <param name="commitsLocally">See <see cref="ClusterOptions.WitnessCommitsLocally"/>.</param>
+    public static WriterWitness Start(IReadOnlyList<TestNode> nodes, bool commitsLocally = false)
     {
-        var witness = new WriterWitness();
+        var witness = new WriterWitness(commitsLocally);
         witness._writeLoops = Task.WhenAll(nodes.Select(node => Task.Run(() => witness.WriteUntilStoppedAsync(node))));
         return witness;
     }
@@ -124,11 +126,12 @@ public sealed class WriterWitness : IAsyncDisposable
 
     private async Task WriteUntilStoppedAsync(TestNode node)
     {
+        var options = _commitsLocally ? ";Options=-c synchronous_commit=local" : "";
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                await using var connection = new NpgsqlConnection(node.ConnectionString);
+                await using var connection = new NpgsqlConnection(node.ConnectionString + options);
                 await connection.OpenAsync(_stop.Token);
                 await using var insert = new NpgsqlCommand(InsertSql, connection);
 

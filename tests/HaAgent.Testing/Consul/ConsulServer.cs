@@ -10,14 +10,14 @@ public sealed class ConsulServer : DcsServer
 {
     private readonly ConsulSetup _setup;
     private readonly ConsulPlacement _placement;
-    private readonly IReadOnlyList<string> _serverAddresses;
+    private readonly Func<IEnumerable<string>> _getJoinAddresses;
 
-    /// <param name="serverAddresses">The gossip address of every server, as <c>host:port</c>.</param>
+    /// <param name="getJoinAddresses">Returns the gossip addresses that the agent joins when it starts.</param>
     internal ConsulServer(
         ConsulSetup setup,
         ConsulPlacement placement,
         string directory,
-        IReadOnlyList<string> serverAddresses
+        Func<IEnumerable<string>> getJoinAddresses
     )
         : base(
             placement.Name,
@@ -27,7 +27,7 @@ public sealed class ConsulServer : DcsServer
             placement.AllPorts
         )
     {
-        (_setup, _placement, _serverAddresses) = (setup, placement, serverAddresses);
+        (_setup, _placement, _getJoinAddresses) = (setup, placement, getJoinAddresses);
         var plainPort = setup.Certificates is null ? placement.ClientPort : placement.AdminPort;
         Api = new ConsulAdminApi(BuildUrl("http", placement.Address, plainPort), setup.UseAcls);
     }
@@ -97,7 +97,7 @@ public sealed class ConsulServer : DcsServer
                 ["serf_wan"] = -1,
                 ["dns"] = DnsPort,
             },
-            ["retry_join"] = new JsonArray([.. _serverAddresses.Select(address => (JsonNode)address)]),
+            ["retry_join"] = new JsonArray([.. _getJoinAddresses().Select(address => (JsonNode)address)]),
             ["retry_interval"] = "1s",
             ["disable_update_check"] = true,
             ["log_level"] = "debug", // logs each HTTP request

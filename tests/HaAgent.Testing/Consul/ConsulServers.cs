@@ -24,17 +24,12 @@ public sealed class ConsulServers : DcsServers
     {
         _setup = setup;
         _ownedDirectory = setup.RootDirectory is null ? TempDirectory.Create("consul") : null;
-        var placements = Enumerable
-            .Range(0, setup.Servers)
-            .Select(i => new ConsulPlacement(
-                $"consul{i}",
-                IsServer: true,
-                setup.Address,
-                Ports.Lease(i == 0 ? setup.FirstPort : null),
-                Host: null
-            ))
-            .ToList();
-        Members = [.. placements.Select(server => CreateAgent(server, placements.Select(p => p.GossipAddress)))];
+        Members =
+        [
+            .. Enumerable
+                .Range(0, setup.Servers)
+                .Select(i => CreateAgent($"consul{i}", isServer: true, Ports.Lease(i == 0 ? setup.FirstPort : null))),
+        ];
     }
 
     /// <summary>The servers, without the client agents.</summary>
@@ -43,12 +38,14 @@ public sealed class ConsulServers : DcsServers
     /// <summary>The client agents, by the name that was passed to <see cref="StartClientAsync"/>.</summary>
     public IReadOnlyDictionary<string, ConsulServer> Clients => _clients;
 
-    public override string ProductName => "Consul";
+    public override TestDcsKind Kind => TestDcsKind.Consul;
 
     /// <summary>The HTTP API of a server that is neither stopped nor suspended.</summary>
     public ConsulAdminApi Api =>
         Members.FirstOrDefault(member => member.IsResponsive)?.Api
         ?? throw new InvalidOperationException("Every Consul server is stopped or suspended.");
+
+    protected override IEnumerable<ConsulServer> Processes => _clients.Values.Concat(Members);
 
     /// <summary>Starts the servers and waits until they have a leader.</summary>
     public static async Task<ConsulServers> StartAsync(ConsulSetup? setup = null)
@@ -72,9 +69,7 @@ public sealed class ConsulServers : DcsServers
     /// <param name="host">The network namespace of the agent, or null for the address of the servers.</param>
     public async Task<ConsulServer> StartClientAsync(string name, TestHost? host = null)
     {
-        var address = host?.Address ?? _setup.Address;
-        var placement = new ConsulPlacement($"client{_clients.Count}", IsServer: false, address, Ports.Lease(), host);
-        var client = CreateAgent(placement, Members.Select(member => member.GossipAddress));
+        var client = CreateAgent($"client{_clients.Count}", isServer: false, Ports.Lease(), host);
         _clients.Add(name, client);
         client.Start();
         await client.WaitUntilHealthyAsync();
@@ -145,7 +140,7 @@ public sealed class ConsulServers : DcsServers
             return TimeSpan.FromSeconds(-1);
         }
 
-        var requests = Members.Concat(_clients.Values).SelectMany(agent => agent.ReadRequests()).ToList();
+        var requests = Processes.SelectMany(agent => agent.ReadRequests()).ToList();
         var renewedAt = FindLast(requests, $"/v1/session/renew/{value.Lease}")
             ?? FindLast(requests, "/v1/session/create");
         var elapsed = (TimeProvider.System.GetUtcNow() - renewedAt) ?? TimeSpan.Zero;
@@ -157,7 +152,7 @@ public sealed class ConsulServers : DcsServers
 
     public override async ValueTask DisposeAsync()
     {
-        foreach (var agent in _clients.Values.Concat(Members))
+        foreach (var agent in Processes)
         {
             await agent.DisposeAsync();
         }
@@ -187,12 +182,13 @@ public sealed class ConsulServers : DcsServers
             (string?)entry["Session"]
         );
 
-    private ConsulServer CreateAgent(ConsulPlacement placement, IEnumerable<string> serverAddresses) =>
+    private ConsulServer CreateAgent(string name, bool isServer, int clientPort, TestHost? host = null) =>
         new(
             _setup,
-            placement,
-            TempDirectory.CreateIn(_setup.RootDirectory ?? _ownedDirectory!.Path, placement.Name),
-            [.. serverAddresses]
+            new ConsulPlacement(name, isServer, host?.Address ?? _setup.Address, clientPort, host),
+            TempDirectory.CreateIn(_setup.RootDirectory ?? _ownedDirectory!.Path, name),
+            // A wiped server must join the clients, because they would look for it only every 30 seconds.
+            () => (isServer ? Processes : Members).Select(agent => agent.GossipAddress)
         );
 }
 

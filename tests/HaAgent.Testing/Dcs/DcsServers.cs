@@ -15,8 +15,10 @@ public abstract class DcsServers : IAsyncDisposable
     /// <summary>The <c>host:port</c> of every member.</summary>
     public IReadOnlyList<string> Endpoints => [.. Members.Select(member => member.Endpoint)];
 
-    /// <summary>The name by which the agent's messages refer to this DCS.</summary>
-    public abstract string ProductName { get; }
+    public abstract TestDcsKind Kind { get; }
+
+    /// <summary>The members and any other process through which the agents reach the DCS.</summary>
+    protected virtual IEnumerable<DcsServer> Processes => Members;
 
     /// <summary>Starts every member that is not running, with its existing data.</summary>
     public void StartAll()
@@ -27,9 +29,9 @@ public abstract class DcsServers : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until every running member reports that the cluster has a leader.</summary>
+    /// <summary>Waits until every running process reports that the cluster has a leader.</summary>
     public Task WaitUntilHealthyAsync() =>
-        Task.WhenAll(Members.Where(member => member.IsRunning).Select(member => member.WaitUntilHealthyAsync()));
+        Task.WhenAll(Processes.Where(process => process.IsRunning).Select(process => process.WaitUntilHealthyAsync()));
 
     /// <summary>Simulates a DCS outage by killing all members. <see cref="StartAll"/> ends the outage.</summary>
     public Task KillAllAsync() => Task.WhenAll(Members.Select(member => member.KillAsync()));

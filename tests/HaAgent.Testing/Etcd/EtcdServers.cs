@@ -17,7 +17,7 @@ public sealed class EtcdServers : DcsServers
 
     public override IReadOnlyList<EtcdServer> Members { get; }
 
-    public override string ProductName => "etcd";
+    public override TestDcsKind Kind => TestDcsKind.Etcd;
 
     /// <summary>The endpoints separated by commas, as the <c>etcd3.hosts</c> setting expects them.</summary>
     public string Hosts => string.Join(',', Endpoints);

@@ -8,6 +8,9 @@ set -euo pipefail
 
 readonly directory=$1 packages=$2 suites=("${@:3}")
 readonly modules=usr/lib/python3/dist-packages
+readonly dependencies=(
+  python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,consul,cdiff,pkg-resources,six}
+)
 
 fail() {
   printf '%s\n' "$*" >&2
@@ -41,9 +44,9 @@ CONF
   export APT_CONFIG=$directory/apt.conf
   cd -- "$directory/cache/archives"
   apt-get --quiet update || return
-  apt-get --quiet --yes --no-install-recommends --download-only install \
-    python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,cdiff,pkg-resources,six} || return
+  apt-get --quiet --yes --no-install-recommends --download-only install "${dependencies[@]}" || return
   mkdir -p "$directory/download/modules"
+  echo "${dependencies[*]}" >"$directory/download/dependencies"
   find . -name '*.deb' -exec mv --target-directory "$directory/download/modules" {} +
   for suite in "${suites[@]}"; do
     mkdir "$directory/download/$suite"
@@ -54,6 +57,7 @@ CONF
 }
 
 is_cached() {
+  grep --quiet --no-messages --fixed-strings --line-regexp "${dependencies[*]}" "$packages/dependencies" || return
   local suite
   for suite in "${suites[@]}"; do
     compgen -G "$packages/$suite/patroni_*.deb" >/dev/null || return

@@ -4,8 +4,8 @@ namespace HaAgent.Testing.Processes;
 
 /// <summary>A virtual network in which a test can create partitions.</summary>
 /// <remarks>
-/// Each host is a network namespace with its own address, attached to one bridge. The test process and etcd use two
-/// addresses of the bridge itself.
+/// Each host is a network namespace with its own address, attached to one bridge. The test process and the DCS use
+/// two addresses of the bridge itself.
 /// </remarks>
 public sealed class TestNetwork : IAsyncDisposable
 {
@@ -22,11 +22,11 @@ public sealed class TestNetwork : IAsyncDisposable
 
     private TestNetwork(int number) => _number = number;
 
-    /// <summary>The subnet of all hosts and of etcd, in CIDR notation.</summary>
+    /// <summary>The subnet of all hosts and of the DCS, in CIDR notation.</summary>
     public string Subnet => GetAddress(0) + "/24";
 
-    /// <summary>The address on which etcd must listen.</summary>
-    public string EtcdAddress => GetAddress(2);
+    /// <summary>The address on which the DCS must listen.</summary>
+    public string DcsAddress => GetAddress(2);
 
     private string Bridge => $"hatest{_number}";
 
@@ -55,13 +55,13 @@ public sealed class TestNetwork : IAsyncDisposable
     }
 
     /// <summary>
-    /// Drops the packets from a host to etcd and to the other hosts. The test's clients can still reach the host.
+    /// Drops the packets from a host to the DCS and to the other hosts. The test's clients can still reach the host.
     /// </summary>
     public Task IsolateAsync(string name) =>
-        IsolateAsync(name, [EtcdAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
+        IsolateAsync(name, [DcsAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
 
-    /// <summary>Drops the packets from a host to etcd only.</summary>
-    public Task IsolateFromEtcdAsync(string name) => IsolateAsync(name, [EtcdAddress]);
+    /// <summary>Drops the packets from a host to the DCS only.</summary>
+    public Task IsolateFromDcsAsync(string name) => IsolateAsync(name, [DcsAddress]);
 
     public async Task ReconnectAsync(string name)
     {
@@ -94,7 +94,7 @@ public sealed class TestNetwork : IAsyncDisposable
             if (result.ExitCode == 0)
             {
                 await RunIpAsync("address", "add", network.GetAddress(1) + "/24", "dev", network.Bridge);
-                await RunIpAsync("address", "add", network.EtcdAddress + "/24", "dev", network.Bridge);
+                await RunIpAsync("address", "add", network.DcsAddress + "/24", "dev", network.Bridge);
                 await RunIpAsync("link", "set", network.Bridge, "up");
                 return network;
             }

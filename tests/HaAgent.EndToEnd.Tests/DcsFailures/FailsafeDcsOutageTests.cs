@@ -4,11 +4,11 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
-public class FailsafeEtcdOutageTests : ClusterTestBase
+public class FailsafeDcsOutageTests : ClusterTestBase
 {
     private static readonly ClusterOptions Options = new()
     {
-        EtcdMembers = 3,
+        DcsMembers = 3,
         DcsOverrides = new() { ["failsafe_mode"] = true },
     };
 
@@ -26,7 +26,7 @@ public class FailsafeEtcdOutageTests : ClusterTestBase
             && list.AsObject().Count == Cluster.Nodes.Count
         );
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         var lsnBeforeOutage = await leader.QueryAsync("SELECT pg_current_wal_insert_lsn()");
         var outageStart = TimeProvider.System.GetTimestamp();
         await Eventually.AssertHoldsForAsync("the leader accepts writes during the outage", 2.5 * Ttl, async () =>
@@ -52,9 +52,9 @@ public class FailsafeEtcdOutageTests : ClusterTestBase
             );
         }
 
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
-        await Cluster.Etcd.WaitForRenewalAsync(await Cluster.ReadLeaderKeyAsync(), LongTimeout);
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
+        await Cluster.Dcs.WaitForRenewalAsync(await Cluster.ReadLeaderKeyAsync(), LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         TestArtifacts.RecordMeasurement(
             "longest write interruption in failsafe mode",
@@ -68,14 +68,14 @@ public class FailsafeEtcdOutageTests : ClusterTestBase
         // replica has been promoted.
         var unreachable = Cluster.Nodes.First(node => node != leader);
         await unreachable.KillAgentAsync();
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         outageStart = TimeProvider.System.GetTimestamp();
         await Eventually.HoldsAsync("no node is writable", LongTimeout, async () =>
             (await Cluster.GetWritableNodesAsync()).Count == 0
         );
         var writableFor = TimeProvider.System.GetElapsedTime(outageStart);
         TestArtifacts.RecordMeasurement(
-            "time from losing etcd and a member until no node is writable",
+            "time from losing the DCS and a member until no node is writable",
             writableFor,
             $"ttl = {Ttl.TotalSeconds} s"
         );
@@ -84,8 +84,8 @@ public class FailsafeEtcdOutageTests : ClusterTestBase
             $"The primary stayed writable for {writableFor} without the DCS and one member."
         );
 
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         unreachable.Start();
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);

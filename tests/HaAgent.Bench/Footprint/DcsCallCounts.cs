@@ -1,24 +1,37 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Bench.Footprint;
 
-/// <summary>The number of calls that an etcd cluster has received, by gRPC method.</summary>
+/// <summary>The number of calls that a DCS has received, by gRPC method or HTTP endpoint.</summary>
 /// <remarks>
-/// The numbers come from etcd's <c>/metrics</c>. A unary call counts once. A stream counts once for each message from
-/// the client, such as a lease renewal. Patroni uses the JSON gateway, whose requests etcd counts as the same gRPC
-/// calls.
+/// For etcd, the numbers come from <c>/metrics</c>. A unary call counts once. A stream counts once for each message
+/// from the client, such as a lease renewal. Patroni uses the JSON gateway, whose requests etcd counts as the same gRPC
+/// calls. For Consul, the numbers come from the logs of the client agents.
 /// </remarks>
-internal sealed partial class EtcdCallCounts
+internal sealed partial class DcsCallCounts
 {
     private readonly IReadOnlyDictionary<string, double> _byMethod;
 
-    private EtcdCallCounts(IReadOnlyDictionary<string, double> byMethod) => _byMethod = byMethod;
+    private DcsCallCounts(IReadOnlyDictionary<string, double> byMethod) => _byMethod = byMethod;
 
     public double Total => _byMethod.Values.Sum();
 
-    public static async Task<EtcdCallCounts> ReadAsync(EtcdServers etcd)
+    public static async Task<DcsCallCounts> ReadAsync(DcsServers dcs) =>
+        dcs is ConsulServers consul ? ReadConsul(consul) : await ReadEtcdAsync((EtcdServers)dcs);
+
+    private static DcsCallCounts ReadConsul(ConsulServers consul) =>
+        new(
+            consul
+                .Clients.Values.SelectMany(client => client.ReadRequests())
+                .CountBy(request => $"{request.Method} {ConsulEndpointPattern().Match(request.Url).Value}")
+                .ToDictionary(calls => calls.Key, calls => (double)calls.Value)
+        );
+
+    private static async Task<DcsCallCounts> ReadEtcdAsync(EtcdServers etcd)
     {
         var metrics = await Task.WhenAll(etcd.Members.Select(member => member.GetMetricsAsync()));
         var counters = metrics.SelectMany(text => CounterPattern().Matches(text)).ToArray();
@@ -29,7 +42,7 @@ internal sealed partial class EtcdCallCounts
             );
         }
 
-        return new EtcdCallCounts(
+        return new DcsCallCounts(
             counters
                 .Where(match =>
                     match.Groups["counts"].Value == (match.Groups["type"].Value == "unary" ? "started" : "msg_received")
@@ -39,7 +52,7 @@ internal sealed partial class EtcdCallCounts
         );
     }
 
-    public EtcdCallCounts Subtract(EtcdCallCounts before) =>
+    public DcsCallCounts Subtract(DcsCallCounts before) =>
         new(
             _byMethod.ToDictionary(
                 method => method.Key,
@@ -63,6 +76,10 @@ internal sealed partial class EtcdCallCounts
         );
 
     private static double ParseNumber(string text) => double.Parse(text, CultureInfo.InvariantCulture);
+
+    /// <summary>Matches the path of a request without a key, an id or a query.</summary>
+    [GeneratedRegex(@"^/v1/(?:kv|\w+(?:/\w+)?)")]
+    private static partial Regex ConsulEndpointPattern();
 
     [GeneratedRegex(
         """(?m)^grpc_server_(?<counts>started|msg_received)_total\{grpc_method="(?<method>\w+)",grpc_service="[\w.]+",grpc_type="(?<type>\w+)"\} (?<value>\S+)$"""

@@ -4,25 +4,25 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
-public class EtcdOutageTests : ClusterTestBase
+public class DcsOutageTests : ClusterTestBase
 {
     [Fact]
     public async Task DoesNotInterruptWrites_WhenOutageIsShorterThanTtl()
     {
-        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var postmaster = leader.FindPostmasterPid();
 
         var key = await Cluster.ReadLeaderKeyAsync();
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         await Eventually.HoldsAsync("a lease renewal has failed", ShortTimeout, () => CountFailedRenewals(leader) > 0);
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
 
         // After two renewals, the leader no longer depends on a renewal from before the outage.
-        await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
-        await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
+        await Cluster.Dcs.WaitForRenewalAsync(key, LongTimeout);
+        await Cluster.Dcs.WaitForRenewalAsync(key, LongTimeout);
         Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader"));
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal("", writer.FirstFailure);
@@ -36,19 +36,19 @@ public class EtcdOutageTests : ClusterTestBase
     [Quick]
     public async Task DemotesInTimeAndRecovers_WhenOutageIsLongerThanTtl()
     {
-        var options = new ClusterOptions { EtcdMembers = 3 };
+        var options = new ClusterOptions { DcsMembers = 3 };
         var leader = await StartAsync(options);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        await Cluster.Etcd.KillAllAsync();
+        await Cluster.Dcs.KillAllAsync();
         var outageStart = TimeProvider.System.GetTimestamp();
         await Eventually.HoldsAsync("no node is writable", LongTimeout, async () =>
             (await Cluster.GetWritableNodesAsync()).Count == 0
         );
         var writableFor = TimeProvider.System.GetElapsedTime(outageStart);
         TestArtifacts.RecordMeasurement(
-            "time from an etcd outage until no node is writable",
+            "time from a DCS outage until no node is writable",
             writableFor,
             $"ttl = {options.TtlSeconds} s"
         );
@@ -65,8 +65,8 @@ public class EtcdOutageTests : ClusterTestBase
             async () => (await Cluster.GetWritableNodesAsync()).Count == 0
         );
 
-        Cluster.Etcd.StartAll();
-        await Cluster.Etcd.WaitUntilHealthyAsync();
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
@@ -86,19 +86,19 @@ public class EtcdOutageTests : ClusterTestBase
             .Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
 
     [Fact]
-    public async Task DoesNotInterruptWrites_WhenEtcdMembersHangOneAtATime()
+    public async Task DoesNotInterruptWrites_WhenDcsMembersHangOneAtATime()
     {
-        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var key = await Cluster.ReadLeaderKeyAsync();
-        foreach (var member in Cluster.Etcd.Members)
+        foreach (var member in Cluster.Dcs.Members)
         {
             // An etcd member that hangs is harder for the agent to handle than one that refuses connections.
             member.Freeze();
-            await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
+            await Cluster.Dcs.WaitForRenewalAsync(key, LongTimeout);
             member.Thaw();
-            await Cluster.Etcd.WaitUntilHealthyAsync();
+            await Cluster.Dcs.WaitUntilHealthyAsync();
         }
 
         Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader"));

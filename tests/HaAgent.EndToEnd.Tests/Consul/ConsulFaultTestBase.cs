@@ -1,0 +1,143 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Consul;
+
+/// <summary>
+/// The base class of tests that inject faults into three Consul servers and three database hosts in synchronous mode.
+/// Each host is a network namespace with its own Consul client agent.
+/// </summary>
+/// <remarks>These tests mostly wait. The tests of one class run in sequence, so each cluster has its own class.</remarks>
+public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
+{
+    protected static readonly TimeSpan ReactionTimeout = TimeSpan.FromSeconds(120);
+
+    /// <summary>Patroni's default <c>ttl</c>, after which Consul has expired a session that was not renewed.</summary>
+    protected static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
+
+    private TestNetwork? _network;
+    private Dictionary<TestNode, int> _linesBeforeFault = [];
+
+    protected TestNetwork Network => _network!;
+
+    async ValueTask IAsyncDisposable.DisposeAsync()
+    {
+        await DisposeAsync();
+        if (_network is not null)
+        {
+            await _network.DisposeAsync();
+        }
+
+        GC.SuppressFinalize(this);
+    }
+
+    /// <summary>Starts Consul, but no agent. Skips the test if network namespaces are unavailable.</summary>
+    protected async Task PrepareHostsAsync(bool useAcls = false)
+    {
+        var skipReason = await TestNetwork.GetUnavailableReasonAsync();
+        Assert.SkipWhen(skipReason is not null, skipReason ?? "");
+        _network = await TestNetwork.CreateAsync(["a", "b", "c"]);
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Network = _network,
+                Dcs = TestDcsKind.Consul,
+                DcsMembers = 3,
+                Consul = new ConsulSetup { UseAcls = useAcls },
+                TtlSeconds = (int)Ttl.TotalSeconds,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+                WitnessCommitsLocally = true,
+                DcsOverrides = new JsonObject { ["synchronous_mode"] = true },
+            }
+        );
+    }
+
+    /// <summary>
+    /// Runs a fault while a client writes, and reports its effect. Asserts that the cluster recovers, that no
+    /// acknowledged row is lost, and that two servers were never writable.
+    /// </summary>
+    /// <param name="causeAndRepair">Receives the leader. It causes the fault, checks the reaction and repairs.</param>
+    protected async Task RunFaultAsync(string name, Func<TestNode, Task> causeAndRepair)
+    {
+        var leader = await WaitUntilSynchronousAsync();
+        await leader.QueryAsync($"DELETE FROM {WriterClient.Table}");
+        await using var writer = WriterClient.StartOnEach(
+            [.. Cluster.Nodes.Select(node => node.ConnectionString)],
+            TimeSpan.FromMilliseconds(20)
+        );
+        await writer.WaitForCommitAsync(LongTimeout);
+        _linesBeforeFault = Cluster.Nodes.ToDictionary(node => node, node => node.ReadAgentLog().Count());
+        var started = TimeProvider.System.GetTimestamp();
+
+        await causeAndRepair(leader);
+
+        await Cluster.Dcs.WaitUntilHealthyAsync();
+        var successor = await WaitUntilSynchronousAsync();
+        await writer.WaitForCommitAsync(ReactionTimeout);
+        await writer.StopAsync();
+        await using var connection = await successor.ConnectAsync();
+        var rows = await writer.CompareAsync(connection);
+        var overlap = WriterWitness.MeasureTimeWithTwoWriters([
+            .. Cluster.Witness!.Writes.Where(w => w.SentAt > started),
+        ]);
+        var gap = writer.GetLongestInterruption(started).Duration;
+        SoakReport.Add(
+            $"Consul: {name}",
+            1,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"write gap {gap.TotalSeconds:0.0} s, {rows.LostIds.Count} of {rows.AcknowledgedCount} rows lost, {overlap.TotalSeconds:0.0} s with two writers"
+            ),
+            successor == leader ? "same primary" : "new primary"
+        );
+        Assert.Empty(rows.LostIds);
+        Assert.Contains(Cluster.Witness.Writes, write => write.SentAt > started);
+        Assert.Empty(Cluster.Witness.GetViolations());
+    }
+
+    /// <summary>Waits for a line that contains the text, among those that a node has logged since the fault.</summary>
+    protected Task WaitForLogLineAsync(TestNode node, string text) =>
+        Eventually.HoldsAsync($"{node.Name} logs \"{text}\"", ReactionTimeout, () =>
+            node.ReadAgentLog()
+                .Skip(_linesBeforeFault.GetValueOrDefault(node))
+                .Any(line => line.Contains(text, StringComparison.Ordinal))
+        );
+
+    protected Task WaitForFailoverAsync(TestNode leader) =>
+        Cluster.WaitForLeaderAsync(ReactionTimeout, otherThan: leader);
+
+    /// <summary>Asserts that a leader stays writable for long enough to have been fenced without a renewal.</summary>
+    protected static Task AssertStaysWritableAsync(TestNode leader) =>
+        Eventually.AssertHoldsForAsync($"{leader.Name} is writable", Ttl / 2, async () =>
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(500));
+            return await leader.IsWritableAsync();
+        });
+
+    /// <summary>Waits until both replicas stream and commits wait for one of them, and returns the leader.</summary>
+    private Task<TestNode> WaitUntilSynchronousAsync() =>
+        Eventually.FindAsync("the leader has two replicas, one of them synchronous", ReactionTimeout, async () =>
+        {
+            if (
+                (await Cluster.GetStreamingReplicasAsync()).Count < 2
+                || await Cluster.FindLeaderAsync() is not { } leader
+            )
+            {
+                return null;
+            }
+
+            var sync = JsonNode.Parse((await Cluster.ReadDcsKeyAsync("sync"))?.Value ?? "{}")!;
+            var standby = await leader.QueryAsync(
+                "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"
+            );
+            var isPublished = standby is not null && (string?)sync["sync_standby"] == standby;
+            return isPublished && (await Cluster.ReadDcsKeyAsync("leader"))?.Value == leader.Name ? leader : null;
+        });
+}

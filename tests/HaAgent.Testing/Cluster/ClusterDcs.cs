@@ -1,0 +1,54 @@
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Etcd;
+
+namespace HaAgent.Testing.Cluster;
+
+/// <summary>Starts the DCS of a <see cref="TestCluster"/>.</summary>
+public static class ClusterDcs
+{
+    /// <summary>Starts the DCS and waits until it is healthy. With Consul, each node gets a client agent.</summary>
+    /// <param name="directory">The directory for data and logs, or null for a temporary one.</param>
+    public static async Task<DcsServers> StartAsync(ClusterOptions options, string? directory = null)
+    {
+        var address = options.Network?.DcsAddress ?? "127.0.0.1";
+        if (options.Dcs == TestDcsKind.Consul)
+        {
+            return await StartConsulAsync(options, directory, address);
+        }
+
+        return await EtcdServers.StartAsync(
+            new EtcdSetup
+            {
+                Members = options.DcsMembers,
+                RootDirectory = directory,
+                FirstPort = options.PreferredPorts.Dcs,
+                Address = address,
+            }
+        );
+    }
+
+    private static async Task<ConsulServers> StartConsulAsync(ClusterOptions options, string? directory, string address)
+    {
+        var consul = await ConsulServers.StartAsync(
+            options.Consul with
+            {
+                Servers = options.DcsMembers,
+                RootDirectory = directory,
+                FirstPort = options.PreferredPorts.Dcs,
+                Address = address,
+            }
+        );
+        try
+        {
+            var names = options.Names.Take(options.Nodes);
+            await Task.WhenAll(names.Select(name => consul.StartClientAsync(name, options.Network?[name])));
+            return consul;
+        }
+        catch
+        {
+            await consul.DisposeAsync();
+            throw;
+        }
+    }
+}
