@@ -13,7 +13,7 @@ namespace HaAgent.EndToEnd.Tests.Consul;
 /// The base class of tests that inject faults into three Consul servers and three database hosts in synchronous mode.
 /// Each host is a network namespace with its own Consul client agent.
 /// </summary>
-/// <remarks>These tests mostly wait. The tests of one class run in sequence, so each cluster has its own class.</remarks>
+/// <remarks>The tests of one class run in sequence, so each cluster has a class of its own.</remarks>
 public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
 {
     protected static readonly TimeSpan ReactionTimeout = TimeSpan.FromSeconds(120);

@@ -84,7 +84,7 @@ public sealed class ClusterPool : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        _dcs = await ClusterDcs.StartAsync(new ClusterOptions());
+        _dcs = await DcsLauncher.StartAsync(new ClusterOptions());
         foreach (var batch in Enumerable.Range(0, GuardSoakSize.Configured.Clusters).Chunk(MaxConcurrentStarts))
         {
             await Task.WhenAll(batch.Select(StartClusterAsync));

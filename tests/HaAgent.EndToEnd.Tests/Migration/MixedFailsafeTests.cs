@@ -9,7 +9,7 @@ public class NewestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Newe
 
 public class OldestMixedFailsafeTests() : MixedFailsafeTests(PatroniRelease.Oldest);
 
-/// <summary>Tests that each agent acknowledges a leader that runs the other agent while the DCS is unavailable.</summary>
+/// <summary>Tests that each agent acknowledges a leader that runs the other agent during a DCS outage.</summary>
 public abstract class MixedFailsafeTests(PatroniRelease release) : MixedClusterTestBase(release)
 {
     [Fact]

@@ -60,7 +60,7 @@ public sealed class TestCluster : IAsyncDisposable
         var cluster = new TestCluster(options, TempDirectory.Create("c", options.UseSpaceInPaths));
         try
         {
-            cluster.Dcs = options.SharedDcs ?? await ClusterDcs.StartAsync(options, cluster.RootDirectory);
+            cluster.Dcs = options.SharedDcs ?? await DcsLauncher.StartAsync(options, cluster.RootDirectory);
             foreach (var name in options.Names.Take(options.Nodes))
             {
                 cluster._nodes.Add(await cluster.CreateNodeAsync(name));

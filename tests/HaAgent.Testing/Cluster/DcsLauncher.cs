@@ -5,7 +5,7 @@ using HaAgent.Testing.Etcd;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>Starts the DCS of a <see cref="TestCluster"/>.</summary>
-public static class ClusterDcs
+public static class DcsLauncher
 {
     /// <summary>Starts the DCS and waits until it is healthy. With Consul, each node gets a client agent.</summary>
     /// <param name="directory">The directory for data and logs, or null for a temporary one.</param>
