@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Options;
 using Microsoft.Extensions.Logging;
@@ -16,7 +17,7 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
     public EtcdOptions Options => options;
 
     public IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log) =>
-        EtcdDcs.Start(options, new EtcdTiming(timing.Ttl, timing.LoopWait, timing.RetryTimeout), clock, random, log);
+        EtcdDcs.Start(options, new CacheTiming(timing.Ttl, timing.LoopWait, timing.RetryTimeout), clock, random, log);
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new EtcdOperatorDcs(options, clock);
 

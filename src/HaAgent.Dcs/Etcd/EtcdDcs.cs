@@ -3,6 +3,7 @@ using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Etcd.Client;
@@ -77,8 +78,8 @@ public sealed class EtcdDcs : IAgentDcs
     /// <inheritdoc/>
     public bool IsNameUnverified
     {
-        get => _leaderLock.IsNameUnverified;
-        set => _leaderLock.IsNameUnverified = value;
+        get => _leaderLock.Ownership.IsNameUnverified;
+        set => _leaderLock.Ownership.IsNameUnverified = value;
     }
 
     public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
@@ -89,7 +90,7 @@ public sealed class EtcdDcs : IAgentDcs
     /// <param name="clock">Measures lease deadlines, so it must keep counting while the host is suspended.</param>
     public static EtcdDcs Start(
         EtcdOptions options,
-        EtcdTiming timing,
+        CacheTiming timing,
         TimeProvider clock,
         Random random,
         ILogger log
@@ -102,28 +103,8 @@ public sealed class EtcdDcs : IAgentDcs
         return dcs;
     }
 
-    public async Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var next = _watch.NextRefresh;
-            var latest = _watch.Latest;
-            var timeLeft = deadline - _connection.Now;
-            if (latest is DcsReading.Available || timeLeft <= TimeSpan.Zero)
-            {
-                return latest;
-            }
-
-            try
-            {
-                await next.WaitAsync(timeLeft, _clock, cancellationToken);
-            }
-            catch (TimeoutException)
-            {
-                return _watch.Latest;
-            }
-        }
-    }
+    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
+        CacheWaiter.WaitAsync(() => _watch.NextRefresh, () => _watch.Latest, deadline, _clock, cancellationToken);
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _client.ReadAsync(deadline, cancellationToken);
@@ -198,7 +179,7 @@ public sealed class EtcdDcs : IAgentDcs
         return fallback is V2KeysResult.Unknown ? result : fallback;
     }
 
-    public void InheritLeases(IEnumerable<LeaseId> leases) => _leaderLock.InheritLeases(leases);
+    public void InheritLeases(IEnumerable<LeaseId> leases) => _leaderLock.Ownership.InheritLeases(leases);
 
     /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
     public async Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken)
@@ -365,7 +346,7 @@ public sealed class EtcdDcs : IAgentDcs
     }
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
-        _watch.ChangeTiming(new EtcdTiming(ttl, loopWait, retryTimeout));
+        _watch.ChangeTiming(new CacheTiming(ttl, loopWait, retryTimeout));
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken) =>
         reloaded is EtcdBackend etcd ? ReloadCredentialsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;

@@ -6,6 +6,7 @@ using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Etcd;
 
@@ -59,7 +60,7 @@ public static class EtcdHandshakeCheck
         CancellationToken cancellationToken
     )
     {
-        using var channel = new GrpcNetChannel(endpoint, Http2Handlers.Create(Timeout, options.Tls), clock);
+        using var channel = new GrpcNetChannel(endpoint, DcsHttpHandler.Create(Timeout, options.Tls), clock);
         var call = new GrpcCallOptions(Timeout, Token: null);
         var (status, _) = await channel.UnaryAsync(EtcdMethods.Status, new StatusRequest(), call, cancellationToken);
 

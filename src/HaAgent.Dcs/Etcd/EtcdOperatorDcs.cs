@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
@@ -10,7 +11,7 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>Reads and writes a cluster's keys in etcd v3, without a lease or a watch.</summary>
 internal sealed class EtcdOperatorDcs(EtcdOptions options, TimeProvider clock) : IOperatorDcs
 {
-    private readonly EtcdClient _client = new(options, EtcdTiming.Default, clock, new Random(), NullLogger.Instance);
+    private readonly EtcdClient _client = new(options, CacheTiming.Default, clock, new Random(), NullLogger.Instance);
 
     public string Name => EtcdBackend.ProductName;
 

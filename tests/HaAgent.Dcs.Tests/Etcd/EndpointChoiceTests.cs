@@ -1,5 +1,6 @@
 using Grpc.Core;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
@@ -21,7 +22,7 @@ public sealed class EndpointChoiceTests : IDisposable
             Keys = new DcsKeys("/service/", "demo"),
             Self = new NodeName("n1"),
         },
-        EtcdTiming.Default,
+        CacheTiming.Default,
         TimeProvider.System,
         new Random(1),
         NullLogger.Instance
@@ -57,7 +58,7 @@ public sealed class EndpointChoiceTests : IDisposable
     [InlineData(5, "b")]
     public void CountsShortenedAttemptAsFailure_OnlyWithShortLease(int ttl, string expected)
     {
-        _connection.Timing = EtcdTiming.Default with { Ttl = TimeSpan.FromSeconds(ttl) };
+        _connection.Timing = CacheTiming.Default with { Ttl = TimeSpan.FromSeconds(ttl) };
         _connection.ReportEndpointFailure(_connection.Endpoints.Current, Timeout, TimeSpan.FromSeconds(0.8));
         Assert.Equal(expected, _connection.Endpoints.Current.Address.Host);
     }

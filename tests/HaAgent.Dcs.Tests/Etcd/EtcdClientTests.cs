@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Tests.Support;
@@ -158,7 +159,7 @@ public sealed class EtcdClientTests : IAsyncLifetime
     private static EtcdClient CreateClient(string hosts) =>
         new(
             EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""),
-            EtcdTiming.Default,
+            CacheTiming.Default,
             TimeProvider.System,
             new Random(3),
             NullLogger.Instance

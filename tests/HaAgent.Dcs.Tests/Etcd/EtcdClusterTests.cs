@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
@@ -13,7 +13,7 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests failures of members in a three-member etcd cluster.</summary>
 public sealed class EtcdClusterTests : IAsyncLifetime
 {
-    private static readonly EtcdTiming Timing = new(
+    private static readonly CacheTiming Timing = new(
         TimeSpan.FromSeconds(10),
         TimeSpan.FromSeconds(2),
         TimeSpan.FromSeconds(4)

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Testing;
@@ -22,6 +23,6 @@ public sealed class EtcdContractTests(SharedEtcd etcd) : DcsContractTests, IClas
     {
         var section = new JsonObject { ["hosts"] = etcd.Value.Hosts };
         var options = EtcdOptions.Read(section, _scope, "service", name);
-        return EtcdDcs.Start(options, EtcdTiming.Default, TimeProvider.System, new Random(1), NullLogger.Instance);
+        return EtcdDcs.Start(options, CacheTiming.Default, TimeProvider.System, new Random(1), NullLogger.Instance);
     }
 }

@@ -5,6 +5,7 @@ using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Dcs.Transport;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -145,7 +146,7 @@ public sealed class EtcdTokenTests
         var login = new EtcdLogin(
             new EtcdUser("haagent", "secret"),
             "etcd3",
-            new EtcdNotices(NullLogger.Instance),
+            new DcsNotices(NullLogger.Instance),
             NullLogger.Instance
         );
         var first = GrpcReply<AuthenticateResponse>.Success(new AuthenticateResponse { Token = "first" });

@@ -2,7 +2,7 @@ using Grpc.Core;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Grpc;
-using Microsoft.Extensions.Logging;
+using HaAgent.Dcs.Tests.Support;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
@@ -76,23 +76,5 @@ public class EtcdOutageReporterTests
             _reporter.RecordFailure($"{index}", status, statuses.Length);
             _now += TimeSpan.FromSeconds(1);
         }
-    }
-
-    private sealed class MessageCollector : ILogger
-    {
-        public List<string> Messages { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => Messages.Add(formatter(state, exception));
     }
 }

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using HaAgent.Core.Cluster;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
@@ -19,7 +19,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     private const string Leader = "/service/batman/leader";
 
     /// <summary>The TTL is longer than any wait here, so that no test passes because a lease has expired.</summary>
-    private static readonly EtcdTiming Timing = new(
+    private static readonly CacheTiming Timing = new(
         TimeSpan.FromMinutes(10),
         TimeSpan.FromSeconds(10),
         TimeSpan.FromSeconds(10)

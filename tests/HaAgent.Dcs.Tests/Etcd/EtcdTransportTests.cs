@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
@@ -11,7 +11,7 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests TLS, IPv6 and authentication against a real etcd.</summary>
 public sealed class EtcdTransportTests : IDisposable
 {
-    private static readonly EtcdTiming ShortRetryTiming = new(
+    private static readonly CacheTiming ShortRetryTiming = new(
         TimeSpan.FromSeconds(30),
         TimeSpan.FromSeconds(10),
         TimeSpan.FromSeconds(3)

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
-using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
@@ -271,7 +271,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
         await using var shortTtlAgent = await EtcdTestAgent.StartReadyAsync(
             "c",
             _etcd.Hosts,
-            new EtcdTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
+            new CacheTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
         );
         await shortTtlAgent.WriteMemberAsync("""{"state":"running"}""");
         await shortTtlAgent.WriteMemberAsync("""{"state":"stopped"}""");

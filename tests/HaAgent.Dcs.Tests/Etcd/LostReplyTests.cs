@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
@@ -15,7 +16,7 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests requests that etcd applies but whose responses are lost.</summary>
 public sealed class LostReplyTests : IAsyncLifetime
 {
-    private static readonly EtcdTiming Timing = new(
+    private static readonly CacheTiming Timing = new(
         TimeSpan.FromSeconds(30),
         TimeSpan.FromSeconds(10),
         TimeSpan.FromSeconds(6)
@@ -260,7 +261,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         await using var agent = await EtcdTestAgent.StartReadyAsync(
             "b",
             _proxy.Endpoint,
-            new EtcdTiming(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3)),
+            new CacheTiming(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3)),
             new JsonObject { ["use_proxies"] = true }
         );
         _proxy.DropResponses();

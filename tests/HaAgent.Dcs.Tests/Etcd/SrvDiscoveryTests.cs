@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Options;
@@ -136,7 +137,7 @@ public sealed class SrvDiscoveryTests : IAsyncLifetime
     }
 
     private EtcdDcs Start(string section) =>
-        EtcdDcs.Start(Options(section), EtcdTiming.Default, TimeProvider.System, new Random(7), NullLogger.Instance);
+        EtcdDcs.Start(Options(section), CacheTiming.Default, TimeProvider.System, new Random(7), NullLogger.Instance);
 
     private async Task<IReadOnlyList<string>> FindAsync(string section)
     {

@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Records;
 
@@ -71,7 +72,7 @@ public sealed class RollbackEvidenceTests
             [new("status", value, modified, created, LeaseId.None)],
             new Etcdserverpb.ResponseHeader { Revision = 1000 }
         );
-        Assert.Equal(isRolledBack, cached.IsNewerThan(read));
+        Assert.Equal(isRolledBack, cached.IsNewerThan(read.Header.Revision, read.Find));
     }
 
     [Fact]

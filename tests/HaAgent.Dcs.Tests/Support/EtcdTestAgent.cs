@@ -2,10 +2,12 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Support;
@@ -43,7 +45,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
     public static EtcdTestAgent Start(
         string name,
         string hosts,
-        EtcdTiming? timing = null,
+        CacheTiming? timing = null,
         JsonObject? section = null
     ) => StartWithChannelWrapper(name, hosts, timing, wrap: null, section);
 
@@ -52,12 +54,12 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
     public static EtcdTestAgent StartWithChannelWrapper(
         string name,
         string hosts,
-        EtcdTiming? timing,
+        CacheTiming? timing,
         Func<Uri, IGrpcChannel, IGrpcChannel>? wrap,
         JsonObject? section
     )
     {
-        timing ??= EtcdTiming.Default;
+        timing ??= CacheTiming.Default;
         section ??= new JsonObject();
         section["hosts"] ??= hosts;
         var options = EtcdOptions.Read(section, "batman", "service", name);
@@ -68,7 +70,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
                     address,
                     new GrpcNetChannel(
                         address,
-                        Http2Handlers.Create(TimeSpan.FromSeconds(1), options.Tls),
+                        DcsHttpHandler.Create(TimeSpan.FromSeconds(1), options.Tls),
                         TimeProvider.System
                     )
                 );
@@ -91,7 +93,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
     public static async Task<EtcdTestAgent> StartReadyAsync(
         string name,
         string hosts,
-        EtcdTiming? timing = null,
+        CacheTiming? timing = null,
         JsonObject? section = null
     )
     {

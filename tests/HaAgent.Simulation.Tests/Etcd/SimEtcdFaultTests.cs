@@ -3,8 +3,8 @@ using Etcdserverpb;
 using Grpc.Core;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
-using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Simulation.Etcd;
 
@@ -13,7 +13,7 @@ namespace HaAgent.Simulation.Tests.Etcd;
 /// <summary>Tests how the real etcd client handles faults in the simulated etcd.</summary>
 public sealed class SimEtcdFaultTests
 {
-    private static readonly EtcdTiming Timing = new(
+    private static readonly CacheTiming Timing = new(
         TimeSpan.FromSeconds(20),
         TimeSpan.FromSeconds(5),
         TimeSpan.FromSeconds(6)

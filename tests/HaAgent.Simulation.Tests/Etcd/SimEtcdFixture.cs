@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
@@ -91,7 +92,7 @@ internal sealed class SimEtcdFixture
 
     public EtcdDcs StartClient(
         string name,
-        EtcdTiming? timing = null,
+        CacheTiming? timing = null,
         JsonObject? section = null,
         SimProcess? process = null
     ) => StartClient(name, out _, timing, section, process);
@@ -99,7 +100,7 @@ internal sealed class SimEtcdFixture
     public EtcdDcs StartClient(
         string name,
         out EtcdConnection connection,
-        EtcdTiming? timing = null,
+        CacheTiming? timing = null,
         JsonObject? section = null,
         SimProcess? process = null
     )
@@ -111,7 +112,7 @@ internal sealed class SimEtcdFixture
         var options = EtcdOptions.Read(section, "batman", "service", name);
         connection = new(
             options,
-            timing ?? EtcdTiming.Default,
+            timing ?? CacheTiming.Default,
             clock,
             World.CreateRandom($"client {name}").ToRandom(),
             NullLogger.Instance,

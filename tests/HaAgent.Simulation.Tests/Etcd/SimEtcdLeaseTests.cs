@@ -1,5 +1,5 @@
 using HaAgent.Core.Cluster;
-using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Simulation.Etcd;
 
@@ -7,7 +7,7 @@ namespace HaAgent.Simulation.Tests.Etcd;
 
 public sealed class SimEtcdLeaseTests
 {
-    private static readonly EtcdTiming ShortTiming = new(
+    private static readonly CacheTiming ShortTiming = new(
         TimeSpan.FromSeconds(8),
         TimeSpan.FromSeconds(2),
         TimeSpan.FromSeconds(3)

@@ -1,8 +1,8 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
-using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
@@ -84,7 +84,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
     public void Start() => _running = RunAsync(_stopSource.Token);
 
     /// <summary>Applies new timing settings, and starts a read if they make one due.</summary>
-    public void ChangeTiming(EtcdTiming timing)
+    public void ChangeTiming(CacheTiming timing)
     {
         if (_refresher.ConfirmedAt is { } confirmed)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
@@ -96,7 +97,7 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
 
         ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, keys.Prefix))];
         var read = new PrefixReadResult(stored, range.Header);
-        if (cached.IsNewerThan(read))
+        if (cached.IsNewerThan(read.Header.Revision, read.Find))
         {
             // A linearizable read cannot be older than what was cached when the read was sent. etcd must have been
             // wiped or restored from a backup, even if its cluster ID and Raft term look unchanged.

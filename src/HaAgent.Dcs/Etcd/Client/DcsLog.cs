@@ -64,9 +64,6 @@ internal static partial class DcsLog
     )]
     public static partial void WatchAbandoned(ILogger log, string prefix, string endpoint, string phase);
 
-    [LoggerMessage(EventId = 3122, Level = LogLevel.Warning, Message = "{Notice}")]
-    public static partial void Notice(ILogger log, string notice);
-
     [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "etcd is unavailable: {Cause} ({Failures})")]
     public static partial void OutageStarted(ILogger log, string cause, string failures);
 

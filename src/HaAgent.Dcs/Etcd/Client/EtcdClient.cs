@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
@@ -24,7 +25,7 @@ public sealed class EtcdClient : IDisposable
     private readonly DcsKeys _keys;
     private volatile string _lastFailure = "";
 
-    public EtcdClient(EtcdOptions options, EtcdTiming timing, TimeProvider clock, Random random, ILogger log)
+    public EtcdClient(EtcdOptions options, CacheTiming timing, TimeProvider clock, Random random, ILogger log)
         : this(options, new EtcdConnection(options, timing, clock, random, log)) { }
 
     internal EtcdClient(EtcdOptions options, EtcdConnection connection)

@@ -1,11 +1,13 @@
 using Etcdserverpb;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;
@@ -44,13 +46,13 @@ internal sealed class EtcdConnection : IDisposable
     private readonly ILogger _log;
     private readonly SrvChannel? _srvChannel;
     private readonly EtcdOutageReporter _outages;
-    private volatile EtcdTiming _timing;
+    private volatile CacheTiming _timing;
 
     /// <summary>Creates the connection. No request is sent yet.</summary>
     /// <param name="connect">Creates the gRPC channel for an address. If null, Grpc.Net.Client is used.</param>
     public EtcdConnection(
         EtcdOptions options,
-        EtcdTiming timing,
+        CacheTiming timing,
         TimeProvider clock,
         Random random,
         ILogger log,
@@ -63,7 +65,7 @@ internal sealed class EtcdConnection : IDisposable
         _random = random;
         _log = log;
         _outages = new EtcdOutageReporter(() => Now, log);
-        Notices = new EtcdNotices(log);
+        Notices = new DcsNotices(log);
         Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
         Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
         if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
@@ -75,10 +77,10 @@ internal sealed class EtcdConnection : IDisposable
 
     public EtcdEndpoints Endpoints { get; }
     public RaftTermTracker TermTracker { get; } = new();
-    public EtcdNotices Notices { get; }
+    public DcsNotices Notices { get; }
     public RoundTripRecorder RoundTrips { get; } = new();
 
-    public EtcdTiming Timing
+    public CacheTiming Timing
     {
         get => _timing;
         set => _timing = value;
@@ -397,7 +399,7 @@ internal sealed class EtcdConnection : IDisposable
 
         var timeout = AttemptTimeout / 2;
         var connectTimeout = timeout > TimeSpan.FromSeconds(1) ? timeout : TimeSpan.FromSeconds(1);
-        return new GrpcNetChannel(address, Http2Handlers.Create(connectTimeout, _options.Tls), _clock);
+        return new GrpcNetChannel(address, DcsHttpHandler.Create(connectTimeout, _options.Tls), _clock);
     }
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;

@@ -3,6 +3,7 @@ using Grpc.Core;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;
@@ -22,7 +23,7 @@ internal readonly record struct LoginCalls(
 /// A token becomes invalid when the user's password changes, after a few minutes without use, and when the etcd member
 /// that issued it restarts. A call whose token is rejected logs in again within its own deadline.
 /// </remarks>
-internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices notices, ILogger log)
+internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices notices, ILogger log)
 {
     private volatile EtcdUser? _user = user;
     private volatile EtcdUser? _pendingUser;

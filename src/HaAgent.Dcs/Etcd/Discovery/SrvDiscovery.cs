@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Dcs.Etcd.Options;
-using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Etcd.Discovery;
 
@@ -75,7 +75,7 @@ internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimePro
         CancellationToken cancellationToken
     )
     {
-        using var http = new HttpClient(Http2Handlers.Create(MemberListTimeout, options.Tls))
+        using var http = new HttpClient(DcsHttpHandler.Create(MemberListTimeout, options.Tls))
         {
             Timeout = Timeout.InfiniteTimeSpan,
             MaxResponseContentBufferSize = MaxResponseBytes,

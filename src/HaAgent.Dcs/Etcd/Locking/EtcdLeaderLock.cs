@@ -3,7 +3,7 @@ using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
@@ -23,10 +23,6 @@ namespace HaAgent.Dcs.Etcd.Locking;
 /// Every attempt checks the leader key in etcd and does not rely on earlier attempts, so a lost reply is harmless. If
 /// the write was applied, the next attempt finds a leader key that contains this node's name and is attached to this
 /// process's lease. No other process can have written such a key.
-/// <para>
-/// The "name check" runs at startup, and verifies that no other agent uses this node's name; see
-/// <see cref="INameConflictDcs"/>.
-/// </para>
 /// </remarks>
 internal sealed class EtcdLeaderLock(
     EtcdClient client,
@@ -49,23 +45,6 @@ internal sealed class EtcdLeaderLock(
     /// </summary>
     private long? _createRevision;
 
-    /// <summary>The leases to which this process has attached the leader key, or has tried to.</summary>
-    private readonly HashSet<LeaseId> _ownLeases = [];
-
-    /// <summary>
-    /// Whether this process has ever held the lock. If so, a leader key that is attached to an unknown lease cannot
-    /// have been written by an earlier agent process of this node, unless etcd was restored.
-    /// </summary>
-    private bool _hasEverHeldLock;
-
-    /// <summary>The <see cref="RaftTermTracker.Epoch"/> in which this process last held the lock.</summary>
-    private long _heldInEpoch;
-
-    private volatile bool _isNameUnverified;
-
-    /// <summary>The leases of this node's earlier agent processes; null until the name check has finished.</summary>
-    private volatile LeaseId[]? _inheritedLeases;
-
     private volatile LeaderTenure? _tenure;
 
     /// <summary>
@@ -74,22 +53,7 @@ internal sealed class EtcdLeaderLock(
     /// </summary>
     public LeaderTenure? Tenure => _tenure;
 
-    /// <summary>
-    /// Whether another agent may be using this node's name. If so, this process does not write the leader key. It also
-    /// does not delete a leader key that is attached to an unknown lease, because the key may belong to that agent.
-    /// </summary>
-    public bool IsNameUnverified
-    {
-        get => _isNameUnverified;
-        set => _isNameUnverified = value;
-    }
-
-    /// <inheritdoc cref="INameConflictDcs.InheritLeases"/>
-    public void InheritLeases(IEnumerable<LeaseId> leases)
-    {
-        _inheritedLeases = [.. leases];
-        _isNameUnverified = false;
-    }
+    public MemberNameOwnership Ownership { get; } = new(refresher.Cache);
 
     public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken)
     {
@@ -114,7 +78,7 @@ internal sealed class EtcdLeaderLock(
     )
     {
         var cached = _cache.Find(DcsKeys.Leader);
-        if (IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
+        if (Ownership.IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
         {
             return Task.FromResult(
                 LeaseResult.Unknown("the leader key may belong to another agent with the same name")
@@ -201,37 +165,8 @@ internal sealed class EtcdLeaderLock(
     private bool HasOwnName([NotNullWhen(true)] StoredKey? key) => key?.Value == _self.Value;
 
     /// <summary>Returns whether a key with this node's name may be attached to the lease of another agent.</summary>
-    private bool MayBelongToOtherAgent(StoredKey key)
-    {
-        if (key.Lease.IsNone || _ownLeases.Contains(key.Lease))
-        {
-            return false;
-        }
-
-        if (IsNameUnverified)
-        {
-            return true;
-        }
-
-        return !WasEtcdRestoredSinceHeld && (_hasEverHeldLock || IsLeaseOfOtherAgent(key.Lease));
-    }
-
-    /// <summary>
-    /// Whether etcd was restored or replaced since this process last held the lock, or since startup if it has never
-    /// held the lock. A restore can bring back the leader key of any earlier agent process of this node.
-    /// </summary>
-    private bool WasEtcdRestoredSinceHeld => _connection.TermTracker.Epoch != _heldInEpoch;
-
-    /// <summary>
-    /// Returns whether the lease belongs to an agent that has written this node's member key and that the name check
-    /// did not see.
-    /// </summary>
-    /// <remarks>
-    /// That can happen when two agents with the same name start at the same time: both pass the check, because neither
-    /// has written a key yet.
-    /// </remarks>
-    private bool IsLeaseOfOtherAgent(LeaseId leaseId) =>
-        _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
+    private bool MayBelongToOtherAgent(StoredKey key) =>
+        Ownership.MayBelongToOtherAgent(key.Lease, _connection.TermTracker.Epoch);
 
     private async Task<LeaseResult> RunAsync(
         Func<EtcdAttempt, Task<GrpcReply<LeaseResult>>> operation,
@@ -299,15 +234,7 @@ internal sealed class EtcdLeaderLock(
 
         if (MayBelongToOtherAgent(key))
         {
-            return GrpcReply<LeaseResult>.Success(
-                _hasEverHeldLock
-                    ? LeaseResult.NotHeld(
-                        $"another agent with the same name has moved the leader key to its lease {key.Lease}; give each member a unique name"
-                    )
-                    : LeaseResult.Unknown(
-                        $"the leader key is attached to lease {key.Lease}, which may belong to another agent with the same name"
-                    )
-            );
+            return GrpcReply<LeaseResult>.Success(Ownership.DescribeOtherAgent($"lease {key.Lease}"));
         }
 
         DcsLog.MovingLeaderKey(log, key.Lease.ToNumber(), current.Id);
@@ -357,12 +284,12 @@ internal sealed class EtcdLeaderLock(
         CancellationToken cancellationToken
     )
     {
-        if (IsNameUnverified)
+        if (Ownership.IsNameUnverified)
         {
             return GrpcReply<LeaseResult>.Success(LeaseResult.Unknown("another agent may have the same name"));
         }
 
-        _ownLeases.Add(current.LeaseId);
+        Ownership.AddOwnLease(current.LeaseId);
         var reply = await _connection.CallAsync(
             EtcdChannelKind.Lease,
             EtcdMethods.Txn,
@@ -432,7 +359,7 @@ internal sealed class EtcdLeaderLock(
 
         _createRevision = key.CreateRevision;
         _tenure = new LeaderTenure(current.Id, key.CreateRevision);
-        (_hasEverHeldLock, _heldInEpoch) = (true, _connection.TermTracker.Epoch);
+        Ownership.RecordHeld(_connection.TermTracker.Epoch);
         return GrpcReply<LeaseResult>.Success(
             new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
             {

@@ -7,7 +7,7 @@ using System.Text.Json;
 using Etcdserverpb;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
-using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Etcd.V2;
 
@@ -103,7 +103,7 @@ internal static class V2KeyCheck
     {
         using var deadline = new CancellationTokenSource(timeout, clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        using var http = new HttpClient(Http2Handlers.Create(timeout, options.Tls))
+        using var http = new HttpClient(DcsHttpHandler.Create(timeout, options.Tls))
         {
             Timeout = Timeout.InfiniteTimeSpan,
             MaxResponseContentBufferSize = MaxResponseBytes,

@@ -1,9 +1,9 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Dcs.Etcd.Caching;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Records;
 
-namespace HaAgent.Dcs.Tests.Etcd;
+namespace HaAgent.Dcs.Tests.Caching;
 
 public sealed class KeyCacheTests
 {

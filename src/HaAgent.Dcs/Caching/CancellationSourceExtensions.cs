@@ -1,4 +1,4 @@
-namespace HaAgent.Dcs.Etcd.Caching;
+namespace HaAgent.Dcs.Caching;
 
 internal static class CancellationSourceExtensions
 {

@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 
-namespace HaAgent.Dcs.Grpc;
+namespace HaAgent.Dcs.Transport;
 
-/// <summary>Creates the HTTP handlers for connections to etcd.</summary>
-internal static class Http2Handlers
+/// <summary>Creates the HTTP handlers for connections to the DCS.</summary>
+internal static class DcsHttpHandler
 {
     /// <summary>Creates a handler that uses no proxy and follows no redirects.</summary>
     /// <param name="connectTimeout">

@@ -2,14 +2,14 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Records;
 
-namespace HaAgent.Dcs.Etcd.Caching;
+namespace HaAgent.Dcs.Caching;
 
 /// <summary>
 /// Caches the keys of the cluster. Range reads, watch events and this process's own writes update the cache.
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// A cached key never goes back to an older revision, unless etcd was replaced or restored. The result of a write is
+/// A cached key never goes back to an older revision, unless the DCS was replaced or restored. A write's result is
 /// applied immediately and may be ahead of the watch. The revision of such a key is tracked until the watch catches up,
 /// so that an older event or range read cannot undo the write.
 /// </remarks>
@@ -90,8 +90,8 @@ internal sealed class KeyCache(NodeName self)
     /// than the read is kept.
     /// </summary>
     /// <param name="epoch">
-    /// The <see cref="HaAgent.Dcs.Etcd.Protocol.RaftTermTracker.Epoch"/> of the read. A higher epoch than the cached
-    /// one means that etcd was replaced or restored, so the cached revisions no longer apply.
+    /// The epoch of the read. A higher epoch than the cached one means that the DCS was replaced or restored, so the
+    /// cached revisions no longer apply.
     /// </param>
     /// <returns>
     /// Whether the read changed any cached key. False if the read was ignored because it is older than the cache.

@@ -1,10 +1,10 @@
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
-using HaAgent.Dcs.Etcd.Options;
 
-namespace HaAgent.Dcs.Tests.Etcd;
+namespace HaAgent.Dcs.Tests.Caching;
 
-public sealed class EtcdTimingTests
+public sealed class CacheTimingTests
 {
     [Theory]
     [InlineData(30, 10, 10, 11, 21)]
@@ -20,7 +20,7 @@ public sealed class EtcdTimingTests
         double maxCacheAge
     )
     {
-        var timing = new EtcdTiming(
+        var timing = new CacheTiming(
             TimeSpan.FromSeconds(ttl),
             TimeSpan.FromSeconds(loopWait),
             TimeSpan.FromSeconds(retryTimeout)
@@ -45,8 +45,8 @@ public sealed class EtcdTimingTests
     [InlineData(30, 21)]
     public void ShorterTimingLeavesTimeForOneRead_WithinPreviousLimit(int changedAt, int expected)
     {
-        var fast = new EtcdTiming(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
-        var previousExpiry = Instant.Zero + EtcdTiming.Default.MaxCacheAge;
+        var fast = new CacheTiming(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+        var previousExpiry = Instant.Zero + CacheTiming.Default.MaxCacheAge;
         Assert.Equal(
             Instant.Zero + TimeSpan.FromSeconds(expected),
             fast.GetGraceEnd(previousExpiry, Instant.Zero + TimeSpan.FromSeconds(changedAt))

@@ -1,8 +1,8 @@
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Etcd.Client;
+namespace HaAgent.Dcs.Transport;
 
-/// <summary>Records the round-trip times of etcd requests. Thread-safe.</summary>
+/// <summary>Records the round-trip times of DCS requests. Thread-safe.</summary>
 internal sealed class RoundTripRecorder
 {
     private readonly Lock _lock = new();

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Dcs.Records;
 
-namespace HaAgent.Dcs.Etcd.Caching;
+namespace HaAgent.Dcs.Caching;
 
 /// <summary>The content of the <see cref="KeyCache"/> at the moment when a linearizable read is sent.</summary>
 /// <param name="Revision">The newest revision in the cache.</param>
@@ -14,9 +14,8 @@ internal sealed record KeyCacheSnapshot(long Epoch, long Revision, ImmutableArra
     /// therefore compared too. A key that is missing from the read proves nothing, because the key may have been
     /// deleted.
     /// </remarks>
-    public bool IsNewerThan(PrefixReadResult read) =>
-        read.Header.Revision < Revision
-        || Keys.Any(cached => read.Find(cached.Name) is { } key && IsRolledBack(cached, key));
+    public bool IsNewerThan(long readRevision, Func<string, StoredKey?> findReadKey) =>
+        readRevision < Revision || Keys.Any(cached => findReadKey(cached.Name) is { } key && IsRolledBack(cached, key));
 
     private static bool IsRolledBack(StoredKey cached, StoredKey read) =>
         read.ModRevision == cached.ModRevision

@@ -1,4 +1,4 @@
-namespace HaAgent.Dcs.Etcd.Caching;
+namespace HaAgent.Dcs.Caching;
 
 /// <summary>
 /// Wakes any number of waiters. To avoid missing a signal, a waiter must read <see cref="Next"/> first, then check the

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 
-namespace HaAgent.Dcs.Etcd.Client;
+namespace HaAgent.Dcs.Transport;
 
-/// <summary>Collects warnings about etcd for the operator, and logs each distinct warning once.</summary>
-internal sealed class EtcdNotices(ILogger log)
+/// <summary>Collects warnings about the DCS for the operator, and logs each distinct warning once.</summary>
+internal sealed partial class DcsNotices(ILogger log)
 {
     private ImmutableList<string> _all = [];
 
@@ -20,7 +20,10 @@ internal sealed class EtcdNotices(ILogger log)
             )
         )
         {
-            DcsLog.Notice(log, notice);
+            LogNotice(log, notice);
         }
     }
+
+    [LoggerMessage(EventId = 3122, Level = LogLevel.Warning, Message = "{Notice}")]
+    private static partial void LogNotice(ILogger log, string notice);
 }

@@ -1,14 +1,14 @@
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Etcd.Options;
+namespace HaAgent.Dcs.Caching;
 
 /// <summary>
 /// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the intervals derived from them for the key
 /// cache.
 /// </summary>
-public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
+public sealed record CacheTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
-    public static readonly EtcdTiming Default = new(
+    public static readonly CacheTiming Default = new(
         TimeSpan.FromSeconds(30),
         TimeSpan.FromSeconds(10),
         TimeSpan.FromSeconds(10)
@@ -22,8 +22,8 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
     /// <remarks>
     /// With a <c>loop_wait</c> of up to 10 s, the interval is one second longer than the leader's renewal interval.
     /// Each lease renewal also reads the keys, so the leader needs no other reads. With the default settings, the
-    /// interval is also short enough that the other nodes detect a failed etcd member before the leader's lease
-    /// expires. That matters when the etcd member and the leader ran on the same failed host.
+    /// interval is also short enough that the other nodes detect a failed DCS server before the leader's lease
+    /// expires. That matters when that server and the leader ran on the same failed host.
     /// </remarks>
     public TimeSpan RefreshInterval =>
         (LoopWait < LoopWaitCapForRefresh ? LoopWait : LoopWaitCapForRefresh) + TimeSpan.FromSeconds(1);
