@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Consul;
+using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
@@ -28,6 +30,7 @@ public static class DcsFactory
         sectionName switch
         {
             "etcd" or "etcd3" => new EtcdBackend(EtcdOptions.Read(section, scope, @namespace, memberName, sectionName)),
+            ConsulOptions.SectionName => new ConsulBackend(ConsulOptions.Read(section, scope, @namespace, memberName)),
             _ => throw new ConfigurationException(sectionName, null, "is not a DCS that this version supports."),
         };
 }

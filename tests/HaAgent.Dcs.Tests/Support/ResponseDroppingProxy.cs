@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace HaAgent.Dcs.Tests.Support;
 
-/// <summary>A TCP proxy that can drop the server's responses while still forwarding requests.</summary>
+/// <summary>A TCP proxy that can drop the server's responses, or withhold the client's requests.</summary>
 internal sealed class ResponseDroppingProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -13,7 +13,9 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
     private readonly ConcurrentBag<Task> _relays = [];
     private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
     private readonly Task _accepting;
+    private readonly ConcurrentDictionary<Socket, List<byte>> _withheld = new();
     private volatile bool _dropsResponses;
+    private volatile bool _withholdsRequests;
 
     public ResponseDroppingProxy(int targetPort)
     {
@@ -39,6 +41,27 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
 
     /// <summary>Stops dropping responses. A connection that has already lost data stays half-open.</summary>
     public void StopDroppingResponses() => _dropsResponses = false;
+
+    /// <summary>Sets whether requests are stored instead of being forwarded.</summary>
+    public void WithholdRequests(bool withholds) => _withholdsRequests = withholds;
+
+    /// <summary>Sends the withheld HTTP/1.1 PUT requests to the server, and waits for their responses.</summary>
+    /// <returns>The number of requests.</returns>
+    public async Task<int> DeliverWithheldWritesAsync()
+    {
+        var writes = _withheld.Values.Select(bytes => bytes.ToArray()).Where(IsPut).ToList();
+        foreach (var request in writes)
+        {
+            using var server = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await server.ConnectAsync(IPAddress.Loopback, _targetPort, _stop.Token);
+            await server.SendAsync(request, _stop.Token);
+            await server.ReceiveAsync(new byte[1], _stop.Token);
+        }
+
+        return writes.Count;
+
+        static bool IsPut(byte[] request) => request.AsSpan().StartsWith("PUT "u8);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -103,6 +126,12 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
             {
                 to.Shutdown(SocketShutdown.Send);
                 return;
+            }
+
+            if (!isResponse && _withholdsRequests)
+            {
+                _withheld.GetOrAdd(from, _ => []).AddRange(buffer.AsSpan(0, read));
+                continue;
             }
 
             // A connection that has lost bytes stays dead, because the client could not parse the rest of the stream.

@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Contracts;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Consul;
+
+/// <summary>The backend for the <c>consul</c> section.</summary>
+internal sealed class ConsulBackend(ConsulOptions options) : IDcsBackend
+{
+    public const string ProductName = "Consul";
+
+    public string Name => ProductName;
+
+    public ConsulOptions Options => options;
+
+    public IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log) =>
+        ConsulDcs.Start(options, new CacheTiming(timing.Ttl, timing.LoopWait, timing.RetryTimeout), clock, log);
+
+    public IOperatorDcs OpenForOperator(TimeProvider clock) => new ConsulOperatorDcs(options, clock);
+
+    public Task<ImmutableArray<ConfigurationException>> CheckHandshakeAsync(
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    ) => Task.FromResult(ImmutableArray<ConfigurationException>.Empty);
+}

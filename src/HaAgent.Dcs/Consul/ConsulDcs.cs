@@ -1,0 +1,253 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Dcs.Consul.Locking;
+using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Records;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Consul;
+
+/// <summary>
+/// Implements the agent's DCS on Consul. It manages one session, the leader lock, and a cache of the cluster's keys.
+/// Blocking queries keep the cache current.
+/// </summary>
+/// <remarks>See docs/adr/0049-consul-backend.md.</remarks>
+internal sealed class ConsulDcs : IAgentDcs
+{
+    private readonly ConsulConnection _connection;
+    private readonly ConsulKeyStore _keys;
+    private readonly ConsulWatch _watch;
+    private readonly ConsulSession _session;
+    private readonly ConsulSessionObserver _otherSessions;
+    private readonly MemberNameOwnership _ownership;
+    private readonly ConsulLeaderLock _leaderLock;
+
+    private ConsulDcs(ConsulConnection connection)
+    {
+        _connection = connection;
+        _keys = new ConsulKeyStore(connection);
+        _watch = new ConsulWatch(connection, _keys);
+        _session = new ConsulSession(connection);
+        _otherSessions = new ConsulSessionObserver(connection);
+        _ownership = new MemberNameOwnership(_keys.Cache.Keys);
+        _leaderLock = new ConsulLeaderLock(connection, _keys, _session, _ownership);
+        _keys.Cache.Keys.Changed += change => Changed?.Invoke(change);
+        _watch.Changed += change => Changed?.Invoke(change);
+    }
+
+    public event Action<DcsChange>? Changed;
+
+    public event Action<LeaseId>? WritingMemberKey;
+
+    public string Name => ConsulBackend.ProductName;
+
+    public DcsReading Latest => _watch.Latest;
+
+    public LeaseTerms LeaseTerms => _session.Terms;
+
+    public IReadOnlyList<string> Notices => _connection.Notices.All;
+
+    public string LastFailure => _connection.LastError is { } error ? $"{_connection.Address}: {error}" : "";
+
+    public ConfigurationException? LoginError =>
+        _connection.LastError is { Kind: ConsulErrorKind.Denied } error && Latest is DcsReading.Unavailable
+            ? new ConfigurationException($"{ConsulOptions.SectionName}: {error}.")
+            : null;
+
+    public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
+
+    public IJoinCheck? JoinCheck => null;
+
+    public bool IsNameUnverified
+    {
+        get => _ownership.IsNameUnverified;
+        set => _ownership.IsNameUnverified = value;
+    }
+
+    /// <inheritdoc cref="IDcsBackend.Start"/>
+    public static ConsulDcs Start(ConsulOptions options, CacheTiming timing, TimeProvider clock, ILogger log)
+    {
+        var dcs = new ConsulDcs(new ConsulConnection(options, timing, clock, log));
+        dcs._watch.Start();
+        return dcs;
+    }
+
+    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _watch.ReadAsync(deadline, cancellationToken);
+
+    public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _keys.ReadAsync(new(deadline, cancellationToken));
+
+    public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var call = new ConsulCall(_connection.Now + timeout, cancellationToken);
+        var result = await _connection.RetryAsync<bool>(
+            async () => await ProbeAccessAsync(_connection.Client.Options, call) is { } error ? error : true,
+            call
+        );
+        return result.HasFailed ? $"consul: the cluster's keys are not accessible: {LastFailure}" : null;
+    }
+
+    public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken)
+    {
+        var call = new ConsulCall(_connection.Now + _connection.RequestTimeout, cancellationToken);
+        return reloaded is ConsulBackend backend
+            ? _connection.ReloadAsync(backend.Options, options => ProbeAccessAsync(options, call))
+            : Task.CompletedTask;
+    }
+
+    public void InheritLeases(IEnumerable<LeaseId> leases) => _ownership.InheritLeases(leases);
+
+    public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
+        _otherSessions.IsBeingRenewedAsync(lease, new(deadline, cancellationToken));
+
+    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.AcquireAsync(new(deadline, cancellationToken));
+
+    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));
+
+    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken));
+
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken));
+
+    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.ReleaseAsync(new(deadline, cancellationToken));
+
+    public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
+    {
+        // The member key may belong to another agent with the same name. Overwriting it would erase that agent's URLs.
+        if (IsNameUnverified)
+        {
+            return WriteOutcome.Unknown;
+        }
+
+        var call = new ConsulCall(deadline, cancellationToken);
+        var name = DcsKeys.GetMemberKeyName(_connection.Client.Options.Self);
+        using var ownWrite = _keys.Cache.Keys.BeginOwnWrite(name, json);
+        return ConsulKeyStore.ToOutcome(await _connection.RetryAsync(() => WriteMemberAsync(name, json, call), call));
+    }
+
+    public async Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        _leaderLock.AbandonSessionIfKeyWasEdited();
+        var call = new ConsulCall(deadline, cancellationToken);
+        var result = await _connection.RetryAsync<bool>(
+            async () =>
+            {
+                var current = await _session.EnsureAsync(call);
+                var error = current.HasFailed ? current.Error : await _session.RenewAsync(current.Value, call);
+                return error is null ? true : error;
+            },
+            call
+        );
+        return result.HasFailed ? WriteOutcome.Unknown : WriteOutcome.Written;
+    }
+
+    public Task<WriteOutcome> CreateAsync(
+        DcsRecord record,
+        string value,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => WriteAsync(record, value, DcsVersion.Absent, deadline, cancellationToken);
+
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => _keys.WriteAsync(DcsKeys.GetName(record), value, expected, new(deadline, cancellationToken));
+
+    public Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => _keys.WriteAsync(DcsKeys.GetName(record), value: null, expected, new(deadline, cancellationToken));
+
+    public async Task<WriteOutcome> WriteIfLeaderAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_leaderLock.HeldKey is not { } held)
+        {
+            return WriteOutcome.Conflict;
+        }
+
+        var whileHeld = _keys
+            .Begin()
+            .ExpectSession(DcsKeys.Leader, held.Lease)
+            .Expect(DcsKeys.Leader, new DcsVersion(held.ModRevision));
+        var call = new ConsulCall(deadline, cancellationToken);
+        return await _keys.WriteAsync(DcsKeys.GetName(record), value, expected, call, whileHeld);
+    }
+
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
+        _watch.ChangeTiming(new CacheTiming(ttl, loopWait, retryTimeout));
+
+    public async ValueTask DisposeAsync()
+    {
+        await _watch.DisposeAsync();
+        _connection.Dispose();
+    }
+
+    private async Task<ConsulResult<WriteOutcome>> WriteMemberAsync(string name, string json, ConsulCall call)
+    {
+        var current = await _session.EnsureAsync(call);
+        if (current.HasFailed)
+        {
+            return current.Error;
+        }
+
+        var (stored, session) = (_keys.Cache.Current.Find(name), current.Value.Id);
+        if (stored?.Value == json && stored.Lease == session)
+        {
+            return WriteOutcome.Written;
+        }
+
+        WritingMemberKey?.Invoke(session);
+        var transaction = _keys.Begin().Lock(name, json, session, stored?.Lease ?? LeaseId.None);
+        var commit = await _keys.CommitAsync(transaction, call);
+        if (commit.HasFailed)
+        {
+            return commit.Error;
+        }
+
+        if (commit.Value.IsSessionInvalid)
+        {
+            return _session.Forget(current.Value);
+        }
+
+        // After a conflict, the next attempt needs to know which session has locked the key.
+        return commit.Value.Conflict is { } conflict
+            ? (await _keys.RefreshAsync(call)).Error ?? ConsulError.Outdated(conflict)
+            : WriteOutcome.Written;
+    }
+
+    /// <summary>Checks that a token may write the keys and use sessions. Changes nothing.</summary>
+    private async Task<ConsulError?> ProbeAccessAsync(ConsulOptions options, ConsulCall call)
+    {
+        Task<ConsulReply> SendAsync(ConsulRequest request) =>
+            _connection.Client.SendAsync(request, options, call.Deadline - _connection.Now, call.Cancellation);
+
+        if (ConsulCommit.From(await SendAsync(_keys.CreateWriteProbe())).Error is { } error)
+        {
+            return error;
+        }
+
+        var reply = await SendAsync(ConsulSession.CreateProbe(options));
+        return ConsulSession.FindMinimumTtl(reply) is null ? reply.Error : null;
+    }
+}

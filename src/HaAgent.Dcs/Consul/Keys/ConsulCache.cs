@@ -1,0 +1,125 @@
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Consul.Keys;
+
+/// <summary>
+/// Keeps the newest of the listings that concurrent requests return, and detects that Consul has lost data.
+/// Thread-safe.
+/// </summary>
+internal sealed class ConsulCache(NodeName self, Func<Instant> getNow)
+{
+    private readonly Lock _lock = new();
+    private volatile ConsulListing _current = ConsulListing.Empty;
+    private volatile RenewalRecord? _lastRenewal;
+    private long _sequence;
+    private Instant? _confirmedAt;
+
+    /// <summary>Raised on an arbitrary thread after a linearizable read has confirmed the cache.</summary>
+    public event Action? Confirmed;
+
+    /// <summary>The keys that the HA loop sees, with their parsed state and their notifications.</summary>
+    public KeyCache Keys { get; } = new(self);
+
+    /// <summary>The newest listing; empty while <see cref="ConfirmedAt"/> is null.</summary>
+    public ConsulListing Current => _current;
+
+    /// <summary>
+    /// The last renewal of the leader lock, at least as new as <see cref="Current"/>; null if none is known.
+    /// </summary>
+    public RenewalRecord? LastRenewal => _lastRenewal;
+
+    /// <summary>
+    /// The instant up to which the cache is known to contain every change; null before the first read.
+    /// </summary>
+    public Instant? ConfirmedAt
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _confirmedAt;
+            }
+        }
+    }
+
+    /// <summary>Stores the result of a consistent read or of a transaction.</summary>
+    /// <param name="basis">The value of <see cref="Current"/> when the request was sent.</param>
+    /// <returns>False if the listing was ignored, because it may be from before a restore.</returns>
+    public bool ApplyLinearizable(ConsulListing read, ConsulListing basis, Instant sentAt)
+    {
+        lock (_lock)
+        {
+            if (basis.Epoch != _current.Epoch)
+            {
+                return false;
+            }
+
+            // The read cannot be older than its basis, but it can be older than a response that has overtaken it.
+            var predecessor = read.Index >= _current.Index ? _current : basis;
+            if (predecessor.IsRolledBackIn(read))
+            {
+                Replace(read with { Epoch = basis.Epoch + 1 });
+            }
+            else if (predecessor.Index == _current.Index)
+            {
+                Replace(read with { Epoch = basis.Epoch, Index = Math.Max(read.Index, predecessor.Index) });
+            }
+        }
+
+        Publish();
+        lock (_lock)
+        {
+            _confirmedAt = _confirmedAt > sentAt ? _confirmedAt : sentAt;
+        }
+
+        Confirmed?.Invoke();
+        return true;
+    }
+
+    /// <summary>Stores the result of a read that may be stale, provided that it advances the cache.</summary>
+    /// <inheritdoc cref="ApplyLinearizable" path="/param"/>
+    /// <returns>False if the listing contradicts the cache. Only a consistent read can show which is right.</returns>
+    public bool ApplyStale(ConsulListing read, ConsulListing basis)
+    {
+        lock (_lock)
+        {
+            var predecessor = read.Index > _current.Index ? _current : basis;
+            if (basis.Epoch != _current.Epoch || predecessor.IsRolledBackIn(read))
+            {
+                return false;
+            }
+
+            if (read.Index > _current.Index)
+            {
+                Replace(read with { Epoch = basis.Epoch });
+            }
+        }
+
+        Publish();
+        return true;
+    }
+
+    private void Replace(ConsulListing next)
+    {
+        _lastRenewal = RenewalRecord.Observe(_lastRenewal, _current, next, getNow());
+        _current = next;
+        _sequence++;
+    }
+
+    /// <summary>Passes the newest listing to <see cref="Keys"/>, which raises its events outside of the lock.</summary>
+    private void Publish()
+    {
+        ConsulListing listing;
+        long sequence;
+        lock (_lock)
+        {
+            (listing, sequence) = (_current, _sequence);
+        }
+
+        // The renewal key is left out, so that a renewal does not wake the HA loop of every member.
+        IEnumerable<StoredKey> keys = listing.Entries.Remove(RenewalRecord.KeyName).Values.Select(entry => entry.Key);
+        Keys.Rebuild(keys, sequence, listing.Epoch);
+    }
+}

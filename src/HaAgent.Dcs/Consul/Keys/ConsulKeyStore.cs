@@ -1,0 +1,273 @@
+using System.Globalization;
+using System.Net;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Consul.Keys;
+
+/// <summary>
+/// Reads and writes the keys of one cluster. Every response that lists the keys updates the <see cref="Cache"/>.
+/// Thread-safe.
+/// </summary>
+internal sealed class ConsulKeyStore(ConsulConnection connection)
+{
+    /// <summary>Consul lengthens the wait of a blocking query by a random time of up to this share.</summary>
+    private const double MaxWaitJitter = 1.0 / 16;
+
+    private static readonly ConsulError Restored = ConsulError.Outdated("Consul was restored during the request");
+
+    private readonly string _prefix = connection.Client.Options.Keys.Prefix.TrimStart('/');
+    private readonly NodeName _self = connection.Client.Options.Self;
+
+    public ConsulCache Cache { get; } = new(connection.Client.Options.Self, () => connection.Now);
+
+    public ConsulTransaction Begin() => new(_prefix);
+
+    /// <summary>Returns the keys as an applied transaction has left them, if it has written a key.</summary>
+    public ConsulListing GetResultingKeys(ConsulTransaction transaction, ConsulCommit commit)
+    {
+        var index = commit.Entries.Select(entry => entry.ModifyIndex).DefaultIfEmpty().Max();
+        var all = ConsulListing.Create(index, commit.Entries, _prefix);
+
+        // The results of the checks precede the listing, and include keys that the transaction then deleted.
+        return all with
+        {
+            Entries = all.Entries.RemoveRange(transaction.Deleted),
+        };
+    }
+
+    /// <summary>Reads all keys with a consistent read, and retries until the deadline.</summary>
+    public async Task<DcsReading> ReadAsync(ConsulCall call)
+    {
+        var sentAt = connection.Now;
+        var result = await connection.RetryAsync(() => RefreshAsync(call), call);
+        return result.HasFailed
+            ? new DcsReading.Unavailable(result.Error.Failure)
+            : new DcsReading.Available(Cache.Keys.State, sentAt);
+    }
+
+    /// <summary>Reads all keys with one consistent read.</summary>
+    /// <returns>A listing that contains every write that was committed before this call.</returns>
+    public async Task<ConsulResult<ConsulListing>> RefreshAsync(ConsulCall call)
+    {
+        var (basis, sentAt) = (Cache.Current, connection.Now);
+        var read = await ParseListingAsync(await connection.SendAsync(CreateRead("&consistent"), call), basis, call);
+        if (read.HasFailed)
+        {
+            return read;
+        }
+
+        return Cache.ApplyLinearizable(read.Value, basis, sentAt) ? Cache.Current : Restored;
+    }
+
+    /// <summary>Waits for a change of the keys with a blocking query, in the configured consistency mode.</summary>
+    /// <returns>
+    /// True if the query has reported a change. False if the wait has ended without one, which also happens after a
+    /// restore and on a Consul server that lags behind. The caller must then call <see cref="RefreshAsync"/>.
+    /// </returns>
+    public async Task<ConsulResult<bool>> WaitForChangeAsync(TimeSpan maxWait, CancellationToken cancellationToken)
+    {
+        var (basis, sentAt) = (Cache.Current, connection.Now);
+        var consistency = connection.Client.Options.Consistency;
+        var mode = consistency switch
+        {
+            ConsulConsistency.Consistent => "&consistent",
+            ConsulConsistency.Stale => "&stale",
+            _ => "",
+        };
+
+        // Consul treats an index of zero as "do not wait", and a wait of zero as five minutes.
+        var index = Math.Max(1, basis.Index);
+        var waitMs = Math.Max(1, (long)(maxWait.TotalMilliseconds / (1 + MaxWaitJitter)));
+        var request = CreateRead(string.Create(CultureInfo.InvariantCulture, $"{mode}&index={index}&wait={waitMs}ms"));
+        var reply = await connection.Client.SendAsync(request, maxWait + connection.RequestTimeout, cancellationToken);
+        if (reply.IsSuccess && reply.Index <= index)
+        {
+            return false;
+        }
+
+        var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
+        var read = await ParseListingAsync(reply, basis, call);
+        if (read.HasFailed)
+        {
+            return read.Error;
+        }
+
+        return consistency == ConsulConsistency.Consistent
+            ? Cache.ApplyLinearizable(read.Value, basis, sentAt)
+            : Cache.ApplyStale(read.Value, basis);
+    }
+
+    /// <summary>
+    /// Sends a transaction once. If it is applied, the cache shows its effect when this call returns.
+    /// </summary>
+    public async Task<ConsulResult<ConsulCommit>> CommitAsync(ConsulTransaction transaction, ConsulCall call)
+    {
+        var (basis, sentAt) = (Cache.Current, connection.Now);
+        var commit = ConsulCommit.From(await connection.SendAsync(transaction.ToRequest(), call));
+        if (commit.HasFailed || !commit.Value.IsApplied)
+        {
+            return commit;
+        }
+
+        var error = transaction.WritesKey
+            ? await ApplyResultsAsync(transaction, commit.Value, basis, sentAt, call)
+            : (await RefreshAsync(call)).Error;
+        return error is null ? commit : ConsulError.Outdated($"the keys could not be read after a write: {error}");
+    }
+
+    /// <summary>Writes a key, or deletes it if <paramref name="value"/> is null.</summary>
+    /// <param name="expected">The version that the key must have; null for any.</param>
+    /// <param name="transaction">A transaction with further conditions; null for none.</param>
+    public async Task<WriteOutcome> WriteAsync(
+        string name,
+        string? value,
+        DcsVersion? expected,
+        ConsulCall call,
+        ConsulTransaction? transaction = null
+    )
+    {
+        transaction ??= Begin();
+        (expected is { } version ? transaction.Expect(name, version) : transaction).Set(name, value);
+        using var ownWrite = Cache.Keys.BeginOwnWrite(name, value);
+        var mayBeApplied = false;
+        var result = await connection.RetryAsync(AttemptAsync, call);
+        return ToOutcome(result, mayBeApplied);
+
+        async Task<ConsulResult<WriteOutcome>> AttemptAsync()
+        {
+            // A write without a condition is not repeated, because it could overwrite a later write of another client.
+            var isSent = !mayBeApplied || expected is not null;
+            if (isSent)
+            {
+                var commit = await CommitAsync(transaction, call);
+                if (commit.HasFailed)
+                {
+                    mayBeApplied |= commit.Error.MayHaveTakenEffect;
+                    return commit.Error;
+                }
+
+                if (commit.Value.IsApplied)
+                {
+                    return WriteOutcome.Written;
+                }
+            }
+
+            var read = await RefreshAsync(call);
+            if (read.HasFailed)
+            {
+                return read.Error;
+            }
+
+            var entry = read.Value.Entries.GetValueOrDefault(name);
+            if (value is null ? mayBeApplied && entry is null : entry?.Flags == transaction.WriteId)
+            {
+                return WriteOutcome.Written;
+            }
+
+            return isSent ? WriteOutcome.Conflict : WriteOutcome.Unknown;
+        }
+    }
+
+    /// <summary>Converts the result of a write with retries.</summary>
+    /// <param name="mayBeApplied">Whether one of the attempts may have taken effect without a response.</param>
+    public static WriteOutcome ToOutcome(ConsulResult<WriteOutcome> result, bool mayBeApplied = false)
+    {
+        if (!result.HasFailed)
+        {
+            return result.Value;
+        }
+
+        return result.Error.IsPermanent && !mayBeApplied ? WriteOutcome.Denied : WriteOutcome.Unknown;
+    }
+
+    /// <summary>Builds a request that changes nothing, and that Consul denies unless the keys may be written.</summary>
+    /// <remarks>Consul requires the permission to write a key for the check that the key does not exist.</remarks>
+    public ConsulRequest CreateWriteProbe() => CreateProbe([], DcsVersion.Absent);
+
+    private ConsulRequest CreateRead(string parameters)
+    {
+        var path = string.Join('/', _prefix.Split('/').Select(Uri.EscapeDataString));
+        return new(HttpMethod.Get, $"kv/{path}?recurse{parameters}") { ExpectedStatus = HttpStatusCode.NotFound };
+    }
+
+    private ConsulRequest CreateProbe(IEnumerable<string> names, DcsVersion version)
+    {
+        string[] knownNames =
+        [
+            DcsKeys.Leader,
+            RenewalRecord.KeyName,
+            DcsKeys.GetMemberKeyName(_self),
+            .. Enum.GetValues<DcsRecord>().Select(DcsKeys.GetName),
+        ];
+        return knownNames
+            .Union(names, StringComparer.Ordinal)
+            .Take(ConsulTransaction.MaxOperations)
+            .Aggregate(Begin(), (probe, name) => probe.Expect(name, version))
+            .ToRequest();
+    }
+
+    private async Task<ConsulResult<ConsulListing>> ParseListingAsync(
+        ConsulReply reply,
+        ConsulListing basis,
+        ConsulCall call
+    )
+    {
+        var isEmpty = reply is { IsSuccess: true, Status: HttpStatusCode.NotFound };
+        var entries = isEmpty ? Array.Empty<KvEntryJson>() : reply.Parse(ConsulJson.Default.KvEntryJsonArray);
+        if (entries.HasFailed)
+        {
+            return entries.Error;
+        }
+
+        // Any HTTP server responds with 404 to an unknown path, but only Consul adds the index.
+        if (reply.Index is not { } index || entries.Value.Any(entry => entry is null))
+        {
+            return ConsulError.NotConsul;
+        }
+
+        var read = ConsulListing.Create(index, entries.Value, _prefix);
+        return await CheckNoKeyIsHiddenAsync(read, basis.Entries.Keys, call) is { } error ? error : read;
+    }
+
+    private async Task<ConsulError?> ApplyResultsAsync(
+        ConsulTransaction transaction,
+        ConsulCommit commit,
+        ConsulListing basis,
+        Instant sentAt,
+        ConsulCall call
+    )
+    {
+        var read = GetResultingKeys(transaction, commit);
+        if (read.Entries.IsEmpty)
+        {
+            return ConsulError.NotConsul;
+        }
+
+        return await CheckNoKeyIsHiddenAsync(read, basis.Entries.Keys.Except(transaction.Deleted), call)
+            ?? (Cache.ApplyLinearizable(read, basis, sentAt) ? null : Restored);
+    }
+
+    /// <summary>Checks that the keys that a listing lacks do not exist, rather than being hidden by an ACL.</summary>
+    /// <remarks>
+    /// Consul omits the keys that the token may not read, without an error, so a token without permissions sees an
+    /// empty cluster. A check of a key's index in a transaction is denied instead.
+    /// </remarks>
+    private async Task<ConsulError?> CheckNoKeyIsHiddenAsync(
+        ConsulListing read,
+        IEnumerable<string> expectedNames,
+        ConsulCall call
+    )
+    {
+        var missing = expectedNames.Where(name => !read.Entries.ContainsKey(name)).ToArray();
+        if (missing.Length == 0 && !read.Entries.IsEmpty && Cache.ConfirmedAt is not null)
+        {
+            return null;
+        }
+
+        return ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call)).Error;
+    }
+}

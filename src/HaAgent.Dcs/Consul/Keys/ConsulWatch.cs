@@ -1,0 +1,186 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Consul.Client;
+
+namespace HaAgent.Dcs.Consul.Keys;
+
+/// <summary>
+/// Keeps the cache current with blocking queries, and confirms it with a consistent read whenever no other request has
+/// done so for <see cref="CacheTiming.RefreshInterval"/>.
+/// </summary>
+internal sealed class ConsulWatch : IAsyncDisposable
+{
+    /// <summary>Limits the rate of requests if they fail, or if blocking queries end early without a change.</summary>
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+
+    private readonly ConsulConnection _connection;
+    private readonly ConsulKeyStore _keys;
+    private readonly ConsulOutageReporter _outages;
+    private readonly BroadcastSignal _confirmed = new();
+    private readonly CancellationTokenSource _stopSource = new();
+    private CancellationTokenSource _interruptSource = new();
+    private Task _running = Task.CompletedTask;
+    private bool _wasFresh;
+    private long _graceEndTicks;
+
+    public ConsulWatch(ConsulConnection connection, ConsulKeyStore keys)
+    {
+        _connection = connection;
+        _keys = keys;
+        _outages = new ConsulOutageReporter(connection);
+        keys.Cache.Confirmed += RaiseIfAvailabilityChanged;
+        keys.Cache.Confirmed += _confirmed.Signal;
+
+        // A blocking query on a frozen Consul agent fails only after its whole wait, so check earlier if there is
+        // doubt.
+        connection.Failed += Interrupt;
+    }
+
+    /// <summary>Raised when the cache becomes usable or too old to use, and after an internal error.</summary>
+    public event Action<DcsChange>? Changed;
+
+    /// <summary>The cached cluster state if a linearizable request has recently confirmed it.</summary>
+    /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
+    public DcsReading Latest
+    {
+        get
+        {
+            if (_running.IsFaulted)
+            {
+                throw new InvalidOperationException(
+                    "the watch on the keys in Consul failed because of an internal error",
+                    _running.Exception.InnerException
+                );
+            }
+
+            return _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed)
+                ? new DcsReading.Available(_keys.Cache.Keys.State, confirmed)
+                : new DcsReading.Unavailable(_connection.LastError?.Failure ?? DcsFailure.TimedOut);
+        }
+    }
+
+    public void Start() => _running = RunAsync(_stopSource.Token);
+
+    /// <inheritdoc cref="IDcs.ReadAsync"/>
+    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
+        CacheWaiter.WaitAsync(() => _confirmed.Next, () => Latest, deadline, _connection.Clock, cancellationToken);
+
+    /// <summary>Applies new timing settings, and ends a blocking query that was sized for the previous ones.</summary>
+    public void ChangeTiming(CacheTiming timing)
+    {
+        if (timing == _connection.Timing)
+        {
+            return;
+        }
+
+        if (_keys.Cache.ConfirmedAt is { } confirmed)
+        {
+            var graceEnd = timing.GetGraceEnd(confirmed + _connection.Timing.MaxCacheAge, _connection.Now);
+            Interlocked.Exchange(ref _graceEndTicks, graceEnd.Ticks);
+        }
+
+        _connection.Timing = timing;
+        Interrupt();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_stopSource.IsCancellationRequested)
+        {
+            return;
+        }
+
+        await _stopSource.CancelOnCurrentContextAsync();
+        await _running;
+        _stopSource.Dispose();
+    }
+
+    private async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var backoff = InitialBackoff;
+            while (true)
+            {
+                var startedAt = _connection.Now;
+                if (await FollowAsync(cancellationToken) is { } error)
+                {
+                    await _outages.RecordFailureAsync(error, cancellationToken);
+                    RaiseIfAvailabilityChanged();
+                }
+
+                if (_connection.Now - startedAt > MaxBackoff)
+                {
+                    backoff = InitialBackoff;
+                    continue;
+                }
+
+                await Task.Delay(backoff, _connection.Clock, cancellationToken);
+                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // Cancellation is the normal way for the watch to end.
+        }
+        catch (Exception e)
+        {
+            // Wake the HA loop. Its next read of the cluster state throws with this exception as the cause.
+            ConsulLog.WatchCrashed(_connection.Log, e);
+            Changed?.Invoke(DcsChange.Availability);
+            throw;
+        }
+    }
+
+    /// <summary>Reads the keys, and follows their changes until the next consistent read is due.</summary>
+    /// <returns>The error if a request has failed; otherwise null.</returns>
+    private async Task<ConsulError?> FollowAsync(CancellationToken cancellationToken)
+    {
+        var interrupted = Volatile.Read(ref _interruptSource).Token;
+        var call = new ConsulCall(_connection.Now + _connection.RequestTimeout * 2, cancellationToken);
+        if ((await _keys.RefreshAsync(call)).Error is { } error)
+        {
+            return error;
+        }
+
+        _outages.RecordSuccess();
+        using var source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, interrupted);
+        try
+        {
+            while (
+                _keys.Cache.ConfirmedAt + _connection.Timing.RefreshInterval - _connection.Now is { Ticks: > 0 } left
+            )
+            {
+                var hasChanged = await _keys.WaitForChangeAsync(left, source.Token);
+                if (hasChanged.HasFailed || !hasChanged.Value)
+                {
+                    return hasChanged.Error;
+                }
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The wait was interrupted, and the caller reads the keys next.
+        }
+
+        return null;
+    }
+
+    /// <summary>Ends the blocking query that is in flight.</summary>
+    private void Interrupt() => _ = Interlocked.Exchange(ref _interruptSource, new()).CancelOnCurrentContextAsync();
+
+    private void RaiseIfAvailabilityChanged()
+    {
+        var isFresh = _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed);
+        if (Interlocked.Exchange(ref _wasFresh, isFresh) != isFresh)
+        {
+            Changed?.Invoke(DcsChange.Availability);
+        }
+    }
+
+    private bool IsFresh(Instant confirmedAt) =>
+        _connection.Now - confirmedAt <= _connection.Timing.MaxCacheAge
+        || _connection.Now.Ticks < Interlocked.Read(ref _graceEndTicks);
+}

@@ -1,0 +1,69 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Consul.Keys;
+
+/// <summary>
+/// The key <c>haagent/renewal</c>, which the leader rewrites with every renewal. It is not attached to a session, so it
+/// outlives a session that is destroyed early, and shows for how long the former leader may still accept writes.
+/// </summary>
+/// <param name="Guarantee">For how long the leader relies on the renewal; zero after a release.</param>
+/// <param name="SeenAt">When this process first saw this version of the key. The renewal was sent before that.</param>
+/// <remarks>See docs/adr/0049-consul-backend.md.</remarks>
+internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan Guarantee, Instant SeenAt)
+{
+    public const string KeyName = "haagent/renewal";
+
+    /// <summary>The longest TTL that Consul grants.</summary>
+    private static readonly TimeSpan MaxGuarantee = TimeSpan.FromHours(24);
+
+    /// <summary>The latest time at which the leader's write authority ends, on the clock of this process.</summary>
+    public Instant EndsAt => SeenAt + Guarantee;
+
+    public static string Format(NodeName member, LeaseId session, TimeSpan guarantee) =>
+        new JsonObject
+        {
+            ["member"] = member.Value,
+            ["session"] = session.ToString(),
+            ["seconds"] = guarantee.TotalSeconds,
+        }.ToJsonString();
+
+    /// <summary>
+    /// Returns the last renewal once <paramref name="next"/> has replaced <paramref name="previous"/>.
+    /// </summary>
+    /// <returns>Null if no renewal is known, or if Patroni has taken the lock since the last one.</returns>
+    public static RenewalRecord? Observe(RenewalRecord? last, ConsulListing previous, ConsulListing next, Instant now)
+    {
+        if (next.Find(KeyName) != previous.Find(KeyName))
+        {
+            // If the key was deleted or damaged, the leader may have renewed the lock just before that.
+            last = Parse(next.Find(KeyName), now) ?? (last is null ? null : last with { SeenAt = now });
+        }
+
+        // An agent writes both keys in one transaction, so only Patroni leaves them with different sessions.
+        return next.Leader is { Lease.IsNone: false } leader && leader.Lease != last?.Session ? null : last;
+    }
+
+    private static RenewalRecord? Parse(StoredKey? key, Instant now)
+    {
+        if (
+            key is null
+            || TolerantJson.Parse(key.Value, JsonValueKind.Object) is not { } record
+            || record.GetField("seconds") is not { ValueKind: JsonValueKind.Number } number
+            || !number.TryGetDouble(out var seconds)
+        )
+        {
+            return null;
+        }
+
+        return new(
+            new NodeName(record.GetText("member") ?? ""),
+            LeaseId.FromText(record.GetText("session")),
+            TimeSpan.FromSeconds(Math.Clamp(seconds, 0, MaxGuarantee.TotalSeconds)),
+            now
+        );
+    }
+}

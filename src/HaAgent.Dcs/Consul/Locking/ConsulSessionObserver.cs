@@ -1,0 +1,46 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Consul.Client;
+
+namespace HaAgent.Dcs.Consul.Locking;
+
+/// <summary>
+/// Detects that another process renews a session. Consul does not report how long a session has left, so the proof is
+/// that the session outlives its expiry. Calls must not overlap.
+/// </summary>
+internal sealed class ConsulSessionObserver(ConsulConnection connection)
+{
+    /// <summary>The time that Consul gets to delete an expired session.</summary>
+    private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<LeaseId, Instant> _observedSince = [];
+    private string? _raftLeader;
+
+    /// <inheritdoc cref="Contracts.INameConflictDcs.IsBeingRenewedAsync"/>
+    public async Task<bool> IsBeingRenewedAsync(LeaseId session, ConsulCall call)
+    {
+        var sentAt = connection.Now;
+        var path = $"session/info/{Uri.EscapeDataString(session.ToString())}?consistent";
+        var info = (await connection.SendAsync(new(HttpMethod.Get, path), call)).Parse(
+            ConsulJson.Default.SessionJsonArray
+        );
+        var leader = await connection.SendAsync(new(HttpMethod.Get, "status/leader"), call);
+
+        // A new Consul leader restarts the timers of all sessions, and a failed request may have hidden an election.
+        if (info.HasFailed || !leader.IsSuccess || leader.Text != _raftLeader)
+        {
+            _observedSince.Clear();
+            _raftLeader = leader.Text;
+            return false;
+        }
+
+        // The list is empty if the session is gone, or if the token may not read the sessions of its node.
+        if (info.Value is not [{ } found] || GoDuration.Parse(found.Ttl) is not { } ttl)
+        {
+            return false;
+        }
+
+        _observedSince.TryAdd(session, connection.Now);
+        return sentAt - _observedSince[session] > (ttl * ConsulSession.ExpiryFactor) + Tolerance;
+    }
+}

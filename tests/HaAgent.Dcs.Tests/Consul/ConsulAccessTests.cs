@@ -1,0 +1,173 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Etcd;
+
+namespace HaAgent.Dcs.Tests.Consul;
+
+/// <summary>One Consul server in the datacenter <c>east</c> that requires a client certificate and a token.</summary>
+public sealed class SharedSecureConsul : SharedServer<ConsulServers>, IAsyncLifetime
+{
+    private readonly TempDirectory _directory = TempDirectory.Create("consul-tls");
+
+    public SharedSecureConsul() => Certificates = TestCertificates.Create(_directory.Path);
+
+    public TestCertificates Certificates { get; }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        _directory.Dispose();
+    }
+
+    protected override Task<ConsulServers> StartAsync() =>
+        ConsulServers.StartAsync(
+            new ConsulSetup
+            {
+                Certificates = Certificates,
+                UseAcls = true,
+                Datacenter = "east",
+            }
+        );
+}
+
+/// <summary>Tests TLS, client certificates, ACL tokens and the datacenter.</summary>
+public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBase, IClassFixture<SharedSecureConsul>
+{
+    private const string ReadOnly = """key_prefix "service/" { policy = "read" }""";
+    private const string KeysOnly = """key_prefix "service/" { policy = "write" }""";
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(20);
+
+    [Fact]
+    public async Task Leads_WithLeastPrivileges()
+    {
+        var rules = $$"""
+            key_prefix "service/{{Scope}}/" { policy = "write" }
+            session "{{consul.Value.Members[0].Name}}" { policy = "write" }
+            """;
+        var a = Start("a", Section((await consul.Value.CreateTokenAsync(rules)).Secret));
+
+        Assert.Null(await a.Dcs.FindAccessProblemAsync(ProbeTimeout, Cancellation));
+        Assert.Empty(await consul.Value.ReadAllAsync(GetPath("")));
+        await a.LeadAsync();
+        Assert.Equal(WriteOutcome.Written, await a.WriteMemberAsync());
+        Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
+        Assert.Equal(WriteOutcome.Written, await a.ReleaseAsync());
+    }
+
+    [Theory]
+    [InlineData("cacert", null, "not signed by a trusted CA")]
+    [InlineData("cert", null, "consul.cert")]
+    [InlineData("dc", "west", "no reachable datacenter with the name in consul.dc")]
+    [InlineData("token", "99999999-2222-3333-4444-555555555555", "the ACL token is unknown")]
+    [InlineData("token", null, "write access to the cluster's keys (key_prefix)")]
+    public async Task ExplainsFailure_WhenSettingIsWrong(string setting, string? value, string expected)
+    {
+        var section = Section(ConsulAdminApi.ManagementToken);
+        section[setting] = value;
+        var a = Start("a", section);
+
+        await a.WaitForLogAsync(expected);
+
+        Assert.IsType<DcsReading.Unavailable>(a.Dcs.Latest);
+        Assert.Equal(setting == "token", a.Dcs.LoginError is not null);
+        Assert.Equal(0, a.CountMessages("-2222-"));
+    }
+
+    [Fact]
+    public async Task AsksForTls_WhenSchemeIsHttp()
+    {
+        var a = Start("a", $"http://{consul.Value.Members[0].Endpoint}");
+
+        await a.WaitForLogAsync("set consul.scheme to https");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("leader")]
+    [InlineData("sync")]
+    [InlineData("members/b")]
+    public async Task DoesNotTakeHiddenKeyForAbsent(string hidden)
+    {
+        var policy = new JsonObject { ["Name"] = Scope, ["Rules"] = ConsulServers.MemberRules };
+        var policyId = (string)(await consul.Value.Api.PutAsync("acl/policy", policy.ToJsonString()))!["ID"]!;
+        var token = await consul.Value.Api.PutAsync("acl/token", $$"""{"Policies":[{"ID":"{{policyId}}"}]}""");
+        var a = Start("a", Section((string)token!["SecretID"]!));
+        await consul.Value.WriteAsync(GetPath("sync"), "{}");
+        await consul.Value.WriteAsync(GetPath("members/b"), "{}");
+        await a.LeadAsync();
+
+        policy["Rules"] = $$"""
+            {{ConsulServers.MemberRules}}
+            key_prefix "service/{{Scope}}/{{hidden}}" { policy = "deny" }
+            """;
+        await consul.Value.Api.PutAsync($"acl/policy/{policyId}", policy.ToJsonString());
+
+        Assert.IsType<DcsReading.Unavailable>(await a.ReadFreshAsync());
+        Assert.Equal(("a", 1), (a.State.LeaderName.Value, a.State.Members.Length));
+        Assert.Equal(1, a.CountMessages("permission denied"));
+    }
+
+    [Theory]
+    [InlineData(ReadOnly, WriteOutcome.Denied, "key_prefix")]
+    [InlineData(KeysOnly, WriteOutcome.Written, "session_prefix")]
+    public async Task NamesMissingPermission(string rules, WriteOutcome writeOutcome, string expected)
+    {
+        var a = Start("a", Section((await consul.Value.CreateTokenAsync(rules)).Secret));
+
+        Assert.IsType<DcsReading.Available>(await a.ReadFreshAsync());
+        Assert.Equal(writeOutcome, await a.WriteAsync(DcsRecord.Config, "{}"));
+        Assert.Equal(LeaseOutcome.Unknown, (await a.AcquireAsync()).Outcome);
+        var problem = await a.Dcs.FindAccessProblemAsync(ProbeTimeout, Cancellation);
+        Assert.Contains(expected, problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task KeepsLock_WhenRevokedTokenIsReplacedByReload()
+    {
+        var token = await consul.Value.CreateTokenAsync();
+        var a = Start("a", Section(token.Secret));
+        var held = await a.LeadAsync();
+
+        await consul.Value.RevokeTokenAsync(token);
+        Assert.Equal(LeaseOutcome.Unknown, (await a.RenewAsync()).Outcome);
+        Assert.Equal(LeaseOutcome.Unknown, (await a.RenewAsync()).Outcome);
+        Assert.Equal(1, a.CountMessages("the ACL token is unknown"));
+        await ReloadAsync(a, (await consul.Value.CreateTokenAsync()).Secret);
+
+        Assert.Equal(held.LeaseId, (await a.RenewAsync()).LeaseId);
+    }
+
+    [Fact]
+    public async Task KeepsPreviousToken_UntilConsulRejectsIt()
+    {
+        var (previous, secret) = (await consul.Value.CreateTokenAsync(), Guid.NewGuid().ToString());
+        var a = Start("a", Section(previous.Secret));
+        await a.LeadAsync();
+
+        await ReloadAsync(a, secret);
+        Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
+        Assert.Equal(1, a.CountMessages("the previous token stays in use"));
+
+        var created = $$"""{"SecretID":"{{secret}}","Policies":[{"Name":"global-management"}]}""";
+        await consul.Value.Api.PutAsync("acl/token", created);
+        await consul.Value.RevokeTokenAsync(previous);
+        Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
+    }
+
+    private Task ReloadAsync(ConsulTestAgent agent, string token) =>
+        agent.Dcs.ReloadAsync(DcsFactory.Create("consul", Section(token), Scope, "service", "a"), Cancellation);
+
+    private JsonObject Section(string token) =>
+        new()
+        {
+            ["url"] = consul.Value.Members[0].ClientUrl,
+            ["cacert"] = consul.Certificates.CaCertificate,
+            ["cert"] = consul.Certificates.ClientCertificateWithKey,
+            ["dc"] = "east",
+            ["token"] = token,
+        };
+}

@@ -1,0 +1,23 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Consul;
+
+namespace HaAgent.Dcs.Tests.Consul;
+
+/// <summary>One Consul server with default settings for all tests of a class. Each test uses its own scope.</summary>
+public sealed class SharedConsul : SharedServer<ConsulServers>, IAsyncLifetime
+{
+    public string Url => Value.Members[0].ClientUrl;
+
+    protected override Task<ConsulServers> StartAsync() => ConsulServers.StartAsync();
+}
+
+public sealed class ConsulContractTests(SharedConsul consul) : DcsContractTests, IClassFixture<SharedConsul>
+{
+    private readonly string _scope = Guid.NewGuid().ToString("N");
+
+    protected override IDcs Start(string name) =>
+        new ConsulTestAgent(name, _scope, new JsonObject { ["url"] = consul.Url }).Dcs;
+}
