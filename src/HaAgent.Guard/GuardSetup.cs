@@ -58,7 +58,7 @@ internal static unsafe class GuardSetup
             )
             {
                 warnings.Add(
-                    $"the OOM killer may kill the guard (oom_score_adj {score}). Set OOMScoreAdjust=-900 in the systemd unit"
+                    $"the OOM killer may kill the guard (oom_score_adj {score}). Set OOMScoreAdjust=-900 in the systemd unit; a container must also permit it"
                 );
             }
         }
@@ -67,5 +67,5 @@ internal static unsafe class GuardSetup
     }
 
     private static string DescribeFailure(string problem, string setting) =>
-        $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}). Set {setting} in the systemd unit";
+        $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}). Set {setting} in the systemd unit; a container must also permit it";
 }
