@@ -33,7 +33,7 @@ internal sealed class ConsulDcs : IAgentDcs
         _keys = new ConsulKeyStore(connection);
         _watch = new ConsulWatch(connection, _keys);
         _session = new ConsulSession(connection);
-        _otherSessions = new ConsulSessionObserver(connection);
+        _otherSessions = new ConsulSessionObserver(connection, _keys.Cache);
         _ownership = new MemberNameOwnership(_keys.Cache.Keys);
         _leaderLock = new ConsulLeaderLock(connection, _keys, _session, _ownership);
         _keys.Cache.Keys.Changed += change => Changed?.Invoke(change);

@@ -189,6 +189,24 @@ public sealed class ConsulLockTests(SharedConsul consul) : ConsulTestBase, IClas
     }
 
     [Fact]
+    public async Task ReportsLeadersSessionAsRenewed_AfterTwoRenewals()
+    {
+        var (leader, sameName) = (Start("a", consul.Url), Start("a", consul.Url));
+        var session = (await leader.LeadAsync()).LeaseId;
+        List<bool> results = [];
+
+        for (var i = 0; i < 3; i++)
+        {
+            await sameName.ReadFreshAsync();
+            results.Add(await sameName.Dcs.IsBeingRenewedAsync(session, sameName.Deadline, Cancellation));
+            results.Add(await sameName.Dcs.IsBeingRenewedAsync(session, sameName.Deadline, Cancellation));
+            await leader.RenewAsync();
+        }
+
+        Assert.Equal([false, false, false, false, true, true], results);
+    }
+
+    [Fact]
     [Slow]
     public async Task ReportsSessionAsRenewed_OnlyWhenItOutlivesItsExpiry()
     {

@@ -92,7 +92,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
             ),
             _ when Has("Permission denied") => DescribeDenial(request),
             _ when Has("No cluster leader") => NoLeader,
-            _ when Has("No known Consul servers") => NoServer,
+            _ when Has("No known Consul servers") || Has("failed to get conn") => NoServer,
             _ when Has("No path to datacenter") => new(
                 ConsulErrorKind.Unavailable,
                 "Consul knows no reachable datacenter with the name in consul.dc; see \"consul catalog datacenters\""
@@ -113,8 +113,14 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
                 ConsulErrorKind.Rejected,
                 "the value is too large for one transaction; shorten it, or raise Consul's limits.txn_max_req_len and limits.kv_max_value_size"
             ),
-            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(ConsulErrorKind.Denied, quoted),
-            >= HttpStatusCode.InternalServerError => new(ConsulErrorKind.Unavailable, quoted),
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
+                ConsulErrorKind.Denied,
+                $"{quoted}; check consul.token, and whether Consul's http_config blocks this client"
+            ),
+            >= HttpStatusCode.InternalServerError => new(
+                ConsulErrorKind.Unavailable,
+                $"{quoted}; check the logs of the Consul servers"
+            ),
             _ => new(ConsulErrorKind.Protocol, $"{quoted}; check that consul.host is the HTTP API of a Consul agent"),
         };
     }

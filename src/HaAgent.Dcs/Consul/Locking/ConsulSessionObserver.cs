@@ -1,23 +1,42 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Keys;
 
 namespace HaAgent.Dcs.Consul.Locking;
 
 /// <summary>
 /// Detects that another process renews a session. Consul does not report how long a session has left, so the proof is
-/// that the session outlives its expiry. Calls must not overlap.
+/// a changing <see cref="RenewalRecord"/>, or that the session outlives its expiry. Calls must not overlap.
 /// </summary>
-internal sealed class ConsulSessionObserver(ConsulConnection connection)
+internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulCache cache)
 {
+    /// <summary>
+    /// One request of a dead agent may still change the renewal key. A second one cannot, because each requires the
+    /// key's previous version. So three versions prove that the writer is alive.
+    /// </summary>
+    private const int RenewalsForProof = 3;
+
     /// <summary>The time that Consul gets to delete an expired session.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<LeaseId, Instant> _observedSince = [];
+    private readonly HashSet<(LeaseId Session, Instant SeenAt)> _renewals = [];
     private string? _raftLeader;
 
     /// <inheritdoc cref="Contracts.INameConflictDcs.IsBeingRenewedAsync"/>
     public async Task<bool> IsBeingRenewedAsync(LeaseId session, ConsulCall call)
+    {
+        if (cache.LastRenewal is { } renewal && renewal.Session == session)
+        {
+            _renewals.Add((session, renewal.SeenAt));
+        }
+
+        return _renewals.Count(seen => seen.Session == session) >= RenewalsForProof
+            || await HasOutlivedExpiryAsync(session, call);
+    }
+
+    private async Task<bool> HasOutlivedExpiryAsync(LeaseId session, ConsulCall call)
     {
         var sentAt = connection.Now;
         var path = $"session/info/{Uri.EscapeDataString(session.ToString())}?consistent";
