@@ -64,7 +64,9 @@ public sealed class ConsulRestoreTests(SharedConsul consul) : ConsulTestBase, IC
 
         await server.KillAsync();
         server.Start();
-        await server.WaitUntilHealthyAsync();
+
+        // The renewal arrives while the server is starting, when it may not know the session yet.
+        Assert.Equal(WriteOutcome.Written, await a.RenewSessionAsync());
         Assert.Equal(held.LeaseId, (await a.RenewAsync()).LeaseId);
         Assert.Equal(0, a.State.Epoch);
 

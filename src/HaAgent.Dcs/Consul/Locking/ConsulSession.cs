@@ -86,7 +86,11 @@ internal sealed class ConsulSession(ConsulConnection connection)
         var reply = await connection.SendAsync(request, call);
         if (reply.Status == HttpStatusCode.NotFound)
         {
-            return Forget(session);
+            // A Consul server that has just restarted responds with 404 until it has replayed its Raft log.
+            var found = await ReadAsync(connection, session.Id, call);
+            return found.Value is []
+                ? Forget(session)
+                : found.Error ?? ConsulError.Outdated($"the Consul leader has not loaded session {session.Id} yet");
         }
 
         var renewed = reply.Parse(ConsulJson.Default.SessionJsonArray);
@@ -97,6 +101,21 @@ internal sealed class ConsulSession(ConsulConnection connection)
 
         Interlocked.Exchange(ref _renewedAtTicks, sentAt.Ticks);
         return null;
+    }
+
+    /// <summary>Reads any session with a consistent read.</summary>
+    /// <returns>An empty list if the session does not exist, or if the token may not read it.</returns>
+    public static async Task<ConsulResult<SessionJson[]>> ReadAsync(
+        ConsulConnection connection,
+        LeaseId id,
+        ConsulCall call
+    )
+    {
+        var request = new ConsulRequest(
+            HttpMethod.Get,
+            $"session/info/{Uri.EscapeDataString(id.ToString())}?consistent"
+        );
+        return (await connection.SendAsync(request, call)).Parse(ConsulJson.Default.SessionJsonArray);
     }
 
     /// <summary>Stops using the session, so that it expires. The next call creates a new session.</summary>

@@ -39,10 +39,7 @@ internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulC
     private async Task<bool> HasOutlivedExpiryAsync(LeaseId session, ConsulCall call)
     {
         var sentAt = connection.Now;
-        var path = $"session/info/{Uri.EscapeDataString(session.ToString())}?consistent";
-        var info = (await connection.SendAsync(new(HttpMethod.Get, path), call)).Parse(
-            ConsulJson.Default.SessionJsonArray
-        );
+        var info = await ConsulSession.ReadAsync(connection, session, call);
         var leader = await connection.SendAsync(new(HttpMethod.Get, "status/leader"), call);
 
         // A new Consul leader restarts the timers of all sessions, and a failed request may have hidden an election.
@@ -53,7 +50,6 @@ internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulC
             return false;
         }
 
-        // The list is empty if the session is gone, or if the token may not read the sessions of its node.
         if (info.Value is not [{ } found] || GoDuration.Parse(found.Ttl) is not { } ttl)
         {
             return false;
