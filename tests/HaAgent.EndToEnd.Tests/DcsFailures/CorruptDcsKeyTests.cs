@@ -47,11 +47,12 @@ public class CorruptDcsKeyTests : ClusterTestBase
     {
         await WriteAsync("failover", $$"""{"leader":"{{leader.Name}}","scheduled_at":"{{MaxTimestamp}}"}""");
         await WriteAsync("members/ghost", UnpairedSurrogateJson);
-        await WriteAsync("members/\u001b[2J\nforged", "{}");
         if (Cluster.Dcs.Kind != TestDcsKind.Etcd)
         {
-            return;
+            return; // Consul rejects a URL with unprintable characters.
         }
+
+        await WriteAsync("members/\u001b[2J\nforged", "{}");
 
         // Write two member names that are not valid UTF-8. A lenient decoder would treat them as the same name.
         foreach (var lastByte in (string[])["376", "377"])
@@ -98,12 +99,11 @@ public class CorruptDcsKeyTests : ClusterTestBase
         Assert.Contains("Unreadable DCS record members/ghost: state holds an unpaired surrogate", list);
         Assert.Contains("Unreadable DCS record failover: scheduled_at", list);
         Assert.DoesNotContain('\u001b', list);
+        var expectedCount = Cluster.Dcs.Kind == TestDcsKind.Etcd ? "5" : "2";
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync(
-                $"{node.Name} counts the five records without an owner",
-                ShortTimeout,
-                async () => await GetMetricAsync(node, "haagent_unreadable_records") == "5"
+            await Eventually.HoldsAsync($"{node.Name} counts the records without an owner", ShortTimeout, async () =>
+                await GetMetricAsync(node, "haagent_unreadable_records") == expectedCount
             );
             var log = await File.ReadAllLinesAsync(node.LogFile, TestContext.Current.CancellationToken);
             Assert.Single(log, line => line.Contains("DCS record members/ghost is unreadable"));

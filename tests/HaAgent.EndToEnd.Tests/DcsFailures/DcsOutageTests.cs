@@ -9,7 +9,7 @@ public class DcsOutageTests : ClusterTestBase
     [Fact]
     public async Task DoesNotInterruptWrites_WhenOutageIsShorterThanTtl()
     {
-        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 }.WithWholeTtlGuaranteed());
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var postmaster = leader.FindPostmasterPid();
@@ -88,7 +88,7 @@ public class DcsOutageTests : ClusterTestBase
     [Fact]
     public async Task DoesNotInterruptWrites_WhenDcsMembersHangOneAtATime()
     {
-        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 }.WithWholeTtlGuaranteed());
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var key = await Cluster.ReadLeaderKeyAsync();
