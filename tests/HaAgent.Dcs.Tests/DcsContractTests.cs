@@ -349,7 +349,7 @@ public abstract class DcsContractTests
     private Task<WriteOutcome> WriteWhileLeadingAsync(IDcs dcs, string leader, DcsVersion expected) =>
         dcs.WriteIfLeaderAsync(
             DcsRecord.Sync,
-            SyncRecordWriter.Write(new(leader), quorum: 0, []),
+            SyncRecord.Write(new(leader), quorum: 0, []),
             expected,
             Deadline,
             Cancellation

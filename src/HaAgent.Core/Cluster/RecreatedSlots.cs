@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
@@ -19,20 +17,4 @@ public sealed record RecreatedSlots(ImmutableArray<RecreatedSlot> Slots, DcsVers
     public static readonly RecreatedSlots None = new([], DcsVersion.Absent);
 
     public bool Contains(string name) => Slots.Any(slot => slot.Name == name);
-
-    /// <summary>
-    /// Returns the JSON for the key, for example <c>{"reports":{"member":"b","at":"2030-01-01T03:00:00+00:00"}}</c>.
-    /// </summary>
-    /// <param name="slots">The slots, which must have distinct names.</param>
-    public static string Write(IEnumerable<RecreatedSlot> slots)
-    {
-        ArgumentNullException.ThrowIfNull(slots);
-        var record = new JsonObject();
-        foreach (var slot in slots)
-        {
-            record[slot.Name] = new JsonObject { ["member"] = slot.Member.Value, ["at"] = slot.At };
-        }
-
-        return JsonText.Compact(record);
-    }
 }

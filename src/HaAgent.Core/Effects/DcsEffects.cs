@@ -147,7 +147,7 @@ internal sealed class DcsEffects(
 
     public void ClearFailover(NodeView view, Decision.ClearFailoverRequest clear)
     {
-        var value = FailoverRecordWriter.Write(NodeName.None, NodeName.None, scheduledAt: null);
+        var value = FailoverRecord.Write(NodeName.None, NodeName.None, scheduledAt: null);
         StartWrite("failover", () =>
             dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, GetDeadline(view), CancellationToken.None)
         );
@@ -162,7 +162,7 @@ internal sealed class DcsEffects(
         StartWrite("timelines", async () =>
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
-            var value = TimelineNumbersWriter.Write(stored with { Highest = next });
+            var value = TimelineNumbersRecord.Write(stored with { Highest = next });
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Timelines,
                 value,
@@ -187,7 +187,7 @@ internal sealed class DcsEffects(
     public void SetCandidate(NodeView view, NodeName candidate)
     {
         var request = view.Cluster!.Failover; // Not null: the decision was based on this snapshot.
-        var value = FailoverRecordWriter.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
+        var value = FailoverRecord.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
         StartWrite("failover", () =>
             dcs.WriteAsync(DcsRecord.Failover, value, request.Version, GetDeadline(view), CancellationToken.None)
         );
@@ -259,7 +259,7 @@ internal sealed class DcsEffects(
         // Unless the cluster is paused and this node is the candidate, clear the whole request. A switchover to another
         // candidate is obsolete, because the leader that it named is gone.
         var keepCandidate = view.Settings.Pause && request.Candidate == view.Self;
-        var value = FailoverRecordWriter.Write(
+        var value = FailoverRecord.Write(
             NodeName.None,
             keepCandidate ? request.Candidate : NodeName.None,
             scheduledAt: null
@@ -310,7 +310,7 @@ internal sealed class DcsEffects(
             var timeline = (view.State.Operation as Switchover)?.Timeline
                 ?? MissingWal.GetFinalWal(view)?.Final.Timeline
                 ?? Timeline.Unknown;
-            var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
+            var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
             LogIfNotWritten(
                 "status",
                 await dcs.WriteAsync(

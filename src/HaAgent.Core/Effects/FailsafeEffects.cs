@@ -83,7 +83,7 @@ internal sealed class FailsafeEffects(
 
     private async Task RequestPromisesAsync(NodeView view, Decision.RequestFailsafe decision)
     {
-        var body = FailsafeRecordWriter.WriteRequest(
+        var body = FailsafeRecord.WriteRequest(
             node.Identity,
             view.Settings.ApiUrl ?? node.Identity.ApiUrl,
             view.Sql() is { } sql ? SlotPositions.GetPublished(view, sql) : []

@@ -87,12 +87,7 @@ internal sealed class RequestEffects(
                 pending.Finish(RequestOutcome.Scheduled, "reload scheduled");
                 break;
             case OperatorRequest.Switchover { At: { } at } scheduled:
-                var record = FailoverRecordWriter.Write(
-                    scheduled.Leader,
-                    scheduled.Candidate,
-                    at,
-                    scheduled.AllowSlotLoss
-                );
+                var record = FailoverRecord.Write(scheduled.Leader, scheduled.Candidate, at, scheduled.AllowSlotLoss);
                 await ScheduleSwitchoverAsync(view, pending, record);
                 break;
             case OperatorRequest.Switchover switchover:
@@ -176,7 +171,7 @@ internal sealed class RequestEffects(
     {
         var outcome = await WriteFailoverKeyAsync(
             view,
-            FailoverRecordWriter.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
+            FailoverRecord.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
         );
         if (outcome == WriteOutcome.Written)
         {

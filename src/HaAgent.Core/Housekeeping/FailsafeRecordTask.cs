@@ -62,5 +62,5 @@ internal static class FailsafeRecordTask
     private static HousekeepingTask.WriteFailsafe CreateTask(
         ImmutableSortedDictionary<string, string> members,
         ClusterState cluster
-    ) => new(FailsafeRecordWriter.Write(members), members, cluster.FailsafeVersion);
+    ) => new(FailsafeRecord.Write(members), members, cluster.FailsafeVersion);
 }

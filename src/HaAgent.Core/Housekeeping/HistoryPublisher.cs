@@ -38,9 +38,9 @@ internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
             lines = HistoryBuilder.Build(file, task.Stored, view.Self, view.Settings.MaxTimelinesHistory);
         }
 
-        var record = HistoryRecordWriter.Write(lines);
+        var record = HistoryRecord.Write(lines);
         var history =
-            record == HistoryRecordWriter.Write(task.Stored) && !IsUnreadable(view, DcsRecord.History)
+            record == HistoryRecord.Write(task.Stored) && !IsUnreadable(view, DcsRecord.History)
                 ? WriteOutcome.Written
                 : await dcs.WriteAsync(DcsRecord.History, record, expected: null, deadline, cancellationToken);
         return (history, await WriteTimelinesAsync(view, task.Timeline, lines, deadline, cancellationToken));
@@ -70,7 +70,7 @@ internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
         var parent = lines.IsEmpty
             ? WalPosition.Unknown
             : new WalPosition(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
-        var value = TimelineNumbersWriter.Write(
+        var value = TimelineNumbersRecord.Write(
             new TimelineNumbers(highest, timeline, view.Self, parent, stored.Version)
         );
         return await dcs.WriteAsync(DcsRecord.Timelines, value, stored.Version, deadline, cancellationToken);

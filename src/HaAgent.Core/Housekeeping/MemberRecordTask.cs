@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
@@ -82,7 +83,7 @@ internal static partial class MemberRecordTask
                 ? default
                 : view.State.Dcs.ShortTiming.BlockingMember,
         };
-        return MemberRecordWriter.Write(
+        return MemberRecord.Write(
             ShouldPublishPositions(view, state) && view.Sql() is { } sql ? WithPositions(fields, sql) : fields
         );
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -46,7 +47,7 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
         var lost = FindUnrecorded(cluster, changes).Select(name => new RecreatedSlot(name, view.Self, at));
         var outcome = await dcs.WriteAsync(
             DcsRecord.RecreatedSlots,
-            RecreatedSlots.Write(cluster.RecreatedSlots.Slots.Concat(lost)),
+            RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots.Concat(lost)),
             cluster.RecreatedSlots.Version,
             view.At + view.Settings.RetryTimeout,
             CancellationToken.None

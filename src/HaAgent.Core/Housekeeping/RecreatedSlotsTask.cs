@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Housekeeping;
@@ -17,7 +18,10 @@ internal static class RecreatedSlotsTask
         }
 
         return cluster.IsUnreadable(DcsRecord.RecreatedSlots)
-            ? new HousekeepingTask.RepairRecreatedSlotsRecord(RecreatedSlots.Write(lastGood.Slots), lastGood.Version)
+            ? new HousekeepingTask.RepairRecreatedSlotsRecord(
+                RecreatedSlotsRecord.Write(lastGood.Slots),
+                lastGood.Version
+            )
             : null;
     }
 }

@@ -110,7 +110,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
                 LogSyncKeyWrite(view, sync);
                 isSyncKeyWritten = await WriteAsync(
                     view,
-                    SyncRecordWriter.Write(view.Self, sync.Quorum, sync.Standbys),
+                    SyncRecord.Write(view.Self, sync.Quorum, sync.Standbys),
                     sync.ExpectedVersion
                 );
                 break;

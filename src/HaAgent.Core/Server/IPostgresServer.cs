@@ -386,8 +386,6 @@ public sealed record ApplyResult(
     string Detail
 );
 
-public sealed record PendingParameter(string Name, string OldValue, string NewValue);
-
 /// <summary>Another server, used as the source for streaming, a base backup or pg_rewind.</summary>
 /// <param name="ConnUrl">The server's PostgreSQL URL. For a member, the URL comes from its member key.</param>
 /// <param name="Remote">

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -40,7 +41,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             );
         }
 
-        var remaining = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
+        var remaining = RecreatedSlotsRecord.Write(recreated.Slots.Where(other => other.Name != slot));
         var outcome = await dcs.WriteAsync(DcsRecord.RecreatedSlots, remaining, recreated.Version, cancellationToken);
         if (outcome != WriteOutcome.Written)
         {

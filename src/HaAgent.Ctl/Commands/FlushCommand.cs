@@ -136,7 +136,7 @@ internal sealed class FlushCommand : CtlCommand
     )
     {
         if (
-            await dcs.WriteAsync(DcsRecord.Failover, FailoverRecordWriter.Cleared, version, cancellationToken)
+            await dcs.WriteAsync(DcsRecord.Failover, FailoverRecord.Cleared, version, cancellationToken)
             != WriteOutcome.Written
         )
         {

@@ -208,7 +208,7 @@ internal sealed class LeaderChange : IAsyncDisposable
 
         if (AllowSlotLoss)
         {
-            body[FailoverRecordWriter.AllowSlotLoss] = true;
+            body[FailoverRecord.AllowSlotLoss] = true;
         }
 
         return body;
@@ -265,7 +265,7 @@ internal sealed class LeaderChange : IAsyncDisposable
         // The message uses patronictl's wording.
         var timestamp = Context.FormatCurrentTime(TimestampDigits);
         Context.Terminal.WriteLine($"{timestamp} Could not {_action} using Patroni api, falling back to DCS");
-        var request = FailoverRecordWriter.Write(
+        var request = FailoverRecord.Write(
             leader?.Name ?? NodeName.None,
             new NodeName(candidate ?? ""),
             scheduledAt,

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings.Dynamic;
 
@@ -38,9 +39,9 @@ public static class ClusterStateParser
         long epoch = 0
     )
     {
-        var byName = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
-        StoredKey? Find(string name) => byName.GetValueOrDefault(name);
-        var problems = new RecordProblems();
+        var byName = keys.ToDictionary(key => key.Name, ToRecordValue, StringComparer.Ordinal);
+        RecordValue? Find(string name) => byName.GetValueOrDefault(name);
+        var problems = new RecordProblems(DcsKeys.FindRecord);
 
         // Do not reuse values from before the DCS was restored or replaced.
         var last = previous?.Epoch == epoch && previous.Mark.ClusterId == clusterId ? previous : ClusterState.Empty;
@@ -48,8 +49,8 @@ public static class ClusterStateParser
         {
             Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
             Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, last.Config, problems) : null,
-            ConfigVersion = new DcsVersion(Find(DcsKeys.Config)?.ModRevision ?? 0),
-            InitializeVersion = new DcsVersion(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
+            ConfigVersion = Find(DcsKeys.Config)?.Version ?? DcsVersion.Absent,
+            InitializeVersion = Find(DcsKeys.Initialize)?.Version ?? DcsVersion.Absent,
             Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader, problems) : null,
             Members = ReadMembers(byName.Values, last, problems),
             Failover = Find(DcsKeys.Failover) is { } failover
@@ -60,22 +61,28 @@ public static class ClusterStateParser
             Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime), last.Status, problems),
             RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots), last.RecreatedSlots, problems),
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe, problems) : null,
-            FailsafeVersion = new DcsVersion(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
+            FailsafeVersion = Find(DcsKeys.Failsafe)?.Version ?? DcsVersion.Absent,
             Timelines = Find(DcsKeys.Timelines) is { } timelines
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
-            VoluntaryFailoverVersion = new DcsVersion(Find(DcsKeys.VoluntaryFailover)?.ModRevision ?? 0),
-            Mark = new DcsMark(clusterId, new DcsVersion(GetMarkRevision(byName.Values))),
+            VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
+            Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
         };
         return state with { VanishedLock = VanishedLockDetector.Detect(previous, state) };
     }
 
-    private static long GetMarkRevision(IEnumerable<StoredKey> keys) =>
-        keys.Where(key => DcsKeys.IsPartOfMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
+    private static RecordValue ToRecordValue(StoredKey key) =>
+        new(key.Name, key.Value, new DcsVersion(key.ModRevision), new DcsVersion(key.CreateRevision), key.Lease);
 
-    private static string ReadInitialize(StoredKey key, RecordProblems problems)
+    private static DcsVersion GetMarkVersion(IEnumerable<RecordValue> keys) =>
+        keys.Where(key => DcsKeys.IsPartOfMark(key.Name))
+            .Select(key => key.Version)
+            .DefaultIfEmpty()
+            .MaxBy(version => version.ToNumber());
+
+    private static string ReadInitialize(RecordValue key, RecordProblems problems)
     {
         if (key.Value.Length == 0 || ClusterState.IsSystemIdentifier(key.Value))
         {
@@ -86,13 +93,13 @@ public static class ClusterStateParser
         return PrintableText.Excerpt(key.Value);
     }
 
-    private static ConfigDocument? ReadConfig(StoredKey key, ConfigDocument? last, RecordProblems problems)
+    private static ConfigDocument? ReadConfig(RecordValue key, ConfigDocument? last, RecordProblems problems)
     {
         // Check only that the value is a JSON object. Individual settings are validated later, so that one invalid
         // setting does not make the whole key unreadable.
         if (key.Value == last?.Json || DynamicDocument.Parse(key.Value) is not null)
         {
-            return new ConfigDocument(key.Value, new DcsVersion(key.ModRevision));
+            return new ConfigDocument(key.Value, key.Version);
         }
 
         problems.Add(key, "the value is not a JSON object");
@@ -100,7 +107,7 @@ public static class ClusterStateParser
     }
 
     private static ImmutableArray<Member> ReadMembers(
-        IEnumerable<StoredKey> keys,
+        IEnumerable<RecordValue> keys,
         ClusterState last,
         RecordProblems problems
     )

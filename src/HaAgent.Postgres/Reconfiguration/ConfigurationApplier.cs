@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Libpq;

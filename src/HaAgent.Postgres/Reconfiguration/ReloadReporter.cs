@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Postgres.Parameters;

@@ -239,7 +239,7 @@ public class MemberSlotTests
             .WithSlots(Slot("b"), Slot("c"));
         var written = Assert.IsType<HousekeepingTask.WriteStatus>(StatusRecordTask.GetIfDue(view));
         Assert.Equal(
-            StatusRecordWriter.Write(
+            StatusRecord.Write(
                 Given.DefaultLsn,
                 [new("b", OldLsn), new("c", OldLsn), new("a", Given.DefaultLsn)],
                 ["a", "b", "c"],

@@ -218,9 +218,9 @@ public class PermanentSlotTests
             new("b", OldLsn),
             new("a", Given.DefaultLsn),
         ];
-        Assert.Equal(StatusRecordWriter.Write(Given.DefaultLsn, slots, [], new(1)), Status(view));
+        Assert.Equal(StatusRecord.Write(Given.DefaultLsn, slots, [], new(1)), Status(view));
         Assert.Equal(
-            StatusRecordWriter.Write(Given.DefaultLsn, [new("cdc", OldLsn), new("backup", OldLsn)], [], new(1)),
+            StatusRecord.Write(Given.DefaultLsn, [new("cdc", OldLsn), new("backup", OldLsn)], [], new(1)),
             Status(
                 WithPermanentSlots(Given.Primary())
                     .WithSettings(s => s with { MemberSlotsTtl = TimeSpan.Zero })

@@ -134,7 +134,7 @@ public sealed class DcsRecordTests
     public void WritesSyncInPatroniFormat(int quorum, string standbys, string expected) =>
         Assert.Equal(
             expected,
-            SyncRecordWriter.Write(new("n1"), quorum, standbys.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            SyncRecord.Write(new("n1"), quorum, standbys.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         );
 
     [Fact]
@@ -235,7 +235,7 @@ public sealed class DcsRecordTests
     [Fact]
     public void WritesMemberInPatroniFormat()
     {
-        var json = MemberRecordWriter.Write(
+        var json = MemberRecord.Write(
             new MemberRecordFields
             {
                 ConnUrl = "postgres://10.0.0.1:5432/postgres",
@@ -273,8 +273,8 @@ public sealed class DcsRecordTests
             Role = PostgresRole.Primary,
         };
         var (withDefaultTtl, withShortTtl) = (
-            ParseMember(MemberRecordWriter.Write(fields)),
-            ParseMember(MemberRecordWriter.Write(fields with { ShortTtl = TimeSpan.FromSeconds(5) }))
+            ParseMember(MemberRecord.Write(fields)),
+            ParseMember(MemberRecord.Write(fields with { ShortTtl = TimeSpan.FromSeconds(5) }))
         );
         Assert.Equal((true, null), (withDefaultTtl.SupportsShortTiming, withDefaultTtl.ShortTtl));
         Assert.Equal((true, TimeSpan.FromSeconds(5)), (withShortTtl.SupportsShortTiming, withShortTtl.ShortTtl));
@@ -302,9 +302,9 @@ public sealed class DcsRecordTests
         var at = new DateTimeOffset(2026, 11, 21, 0, 14, 25, TimeSpan.Zero);
         Assert.Equal(
             """{"leader":"n1","member":"n0","scheduled_at":"2026-11-21T00:14:25+00:00"}""",
-            FailoverRecordWriter.Write(new("n1"), new("n0"), at)
+            FailoverRecord.Write(new("n1"), new("n0"), at)
         );
-        Assert.Equal("""{"member":"n2"}""", FailoverRecordWriter.Write(NodeName.None, new("n2"), null));
+        Assert.Equal("""{"member":"n2"}""", FailoverRecord.Write(NodeName.None, new("n2"), null));
         Assert.Equal(
             "2026-11-21T00:14:25.000120+02:00",
             IsoTime.Format(new DateTimeOffset(2026, 11, 21, 0, 14, 25, TimeSpan.FromHours(2)).AddMicroseconds(120))
@@ -316,14 +316,14 @@ public sealed class DcsRecordTests
     {
         Assert.Equal(
             """{"optime":67108960,"slots":{"n1":67108960,"n0":67108961},"retain_slots":["n0","n1"]}""",
-            StatusRecordWriter.Write(new(67108960), [new("n1", new(67108960)), new("n0", new(67108961))], ["n1", "n0"])
+            StatusRecord.Write(new(67108960), [new("n1", new(67108960)), new("n0", new(67108961))], ["n1", "n0"])
         );
-        Assert.Equal("""{"optime":1}""", StatusRecordWriter.Write(new(1), [], []));
+        Assert.Equal("""{"optime":1}""", StatusRecord.Write(new(1), [], []));
         Assert.Equal(
             """{"optime":9,"slots":{"z":1,"a":2},"retain_slots":["n0"]}""",
-            StatusRecordWriter.WithOptime("""{"optime":1,"slots":{"z":1,"a":2},"retain_slots":["n0"]}""", new(9))
+            StatusRecord.WithOptime("""{"optime":1,"slots":{"z":1,"a":2},"retain_slots":["n0"]}""", new(9))
         );
-        Assert.Equal("""{"optime":9}""", StatusRecordWriter.WithOptime("rubbish", new(9)));
+        Assert.Equal("""{"optime":9}""", StatusRecord.WithOptime("rubbish", new(9)));
     }
 
     [Fact]
@@ -331,10 +331,10 @@ public sealed class DcsRecordTests
     {
         const string History =
             """[[1,67109256,"no recovery target specified","2026-11-21T00:11:46.291837+00:00","n1"],[2,67110808,"x"]]""";
-        Assert.Equal(History, HistoryRecordWriter.Write(Parse(("history", History)).History!.Value));
+        Assert.Equal(History, HistoryRecord.Write(Parse(("history", History)).History!.Value));
         Assert.Equal(
             """{"n0":"http://10.0.0.1:8008/patroni"}""",
-            FailsafeRecordWriter.Write([new("n0", "http://10.0.0.1:8008/patroni")])
+            FailsafeRecord.Write([new("n0", "http://10.0.0.1:8008/patroni")])
         );
     }
 

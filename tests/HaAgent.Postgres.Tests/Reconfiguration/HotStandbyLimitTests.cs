@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

@@ -153,7 +153,7 @@ internal sealed class SynchronousModeChecker
 
     private bool IsFinalLsnPublished() =>
         _cluster.Etcd.Find(SimCluster.Prefix + "status") is { } status
-        && status.Value.Contains(StatusRecordWriter.FinalTimelineField, StringComparison.Ordinal);
+        && status.Value.Contains(StatusRecord.FinalTimelineField, StringComparison.Ordinal);
 
     private void ClearRevertedFlags(CommitAck ack)
     {

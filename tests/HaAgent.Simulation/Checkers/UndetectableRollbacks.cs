@@ -128,7 +128,7 @@ internal sealed class UndetectableRollbacks(
     private bool StatusShowsLoss(SimNode node)
     {
         var key = cluster.Etcd.Find(SimCluster.Prefix + "status");
-        var status = StatusRecord.Read(key, legacyOptime: null, lastGood: ClusterStatus.Empty, problems: new());
+        var status = ClusterStateParser.Parse(key is null ? [] : [key with { Name = DcsKeys.Status }]).Status;
         var flushed = status.Flushed.GetValueOrDefault(node.Name);
         var end = node.Server.Directory.WalEnd;
         var isFormerPrimary = commits.LastSync?.Leader == node.Name;

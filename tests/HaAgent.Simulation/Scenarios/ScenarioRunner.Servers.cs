@@ -206,6 +206,6 @@ internal sealed partial class ScenarioRunner
     private void WriteFailoverKey(string leader, string candidate) =>
         Cluster.Etcd.Faults.Put(
             SimCluster.Prefix + "failover",
-            FailoverRecordWriter.Write(new(leader), new(candidate), null)
+            FailoverRecord.Write(new(leader), new(candidate), null)
         );
 }

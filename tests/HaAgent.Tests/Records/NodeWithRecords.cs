@@ -66,7 +66,7 @@ internal sealed class NodeWithRecords
         _reporter = new(Log);
         Put("initialize", SystemIdentifier).Put("config", """{"ttl":30}""").Put("leader", "a");
         Put("status", $$"""{"optime":{{Position}}}""").Put("history", "[]");
-        Put("sync", mode == SyncMode.Off ? "{}" : SyncRecordWriter.Write(new("a"), 0, ["b"]));
+        Put("sync", mode == SyncMode.Off ? "{}" : SyncRecord.Write(new("a"), 0, ["b"]));
         Put("failsafe", """{"a":"http://a:8008/patroni","b":"http://b:8008/patroni","c":"http://c:8008/patroni"}""");
         foreach (var name in (string[])["a", "b", "c"])
         {
@@ -170,7 +170,7 @@ internal sealed class NodeWithRecords
         switch (SyncPolicy.GetNextChange(View))
         {
             case SyncPolicy.SyncChange.WriteSyncKey sync:
-                Write("sync", SyncRecordWriter.Write(Self, sync.Quorum, sync.Standbys));
+                Write("sync", SyncRecord.Write(Self, sync.Quorum, sync.Standbys));
                 break;
             case SyncPolicy.SyncChange.ClearSyncKey:
                 Write("sync", "{}");
@@ -241,7 +241,7 @@ internal sealed class NodeWithRecords
                 HoldLease(DcsRequest.Acquiring);
                 return true;
             case Decision.ReserveTimeline(var next, _):
-                Write("haagent/timelines", TimelineNumbersWriter.Write(Cluster.Timelines with { Highest = next }));
+                Write("haagent/timelines", TimelineNumbersRecord.Write(Cluster.Timelines with { Highest = next }));
                 _state = _state.Apply(
                     new TimelineReservationCompleted(next, WriteOutcome.Written, _settings.LoopWait, _now)
                 );

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Requests;
-using HaAgent.Dcs.Records;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;

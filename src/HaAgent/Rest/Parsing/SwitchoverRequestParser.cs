@@ -48,7 +48,7 @@ internal static class SwitchoverRequestParser
             return ParsedRequest.Reject(code, text) with { IsFailoverWithLeader = isFailoverWithLeader };
         }
 
-        body.TryGetProperty(FailoverRecordWriter.AllowSlotLoss, out var flag);
+        body.TryGetProperty(FailoverRecord.AllowSlotLoss, out var flag);
         var allowSlotLoss = flag.ValueKind == JsonValueKind.True;
         if (
             !allowSlotLoss

@@ -55,7 +55,7 @@ public class RequestFuzzTests
             }
 
             var (leader, candidate, at, _) = request;
-            var node = new NodeWithRecords("a").Put("failover", FailoverRecordWriter.Write(leader, candidate, at));
+            var node = new NodeWithRecords("a").Put("failover", FailoverRecord.Write(leader, candidate, at));
             node.RunUntilStable();
 
             Assert.Empty(node.Cluster.Unreadable);
@@ -78,7 +78,7 @@ public class RequestFuzzTests
                 return;
             }
 
-            var record = MemberRecordWriter.Write(
+            var record = MemberRecord.Write(
                 new()
                 {
                     ConnUrl = "postgres://a:5432/postgres",

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
-/// Parses the <c>history</c> key, a JSON array of <c>[timeline, LSN, reason, timestamp, new leader]</c> entries. The
-/// last two elements are optional.
+/// Reads and writes the <c>history</c> key, a JSON array of <c>[timeline, LSN, reason, timestamp, new leader]</c>
+/// entries. The last two elements are optional.
 /// </summary>
-internal static class HistoryRecord
+public static class HistoryRecord
 {
     /// <summary>Parses the key.</summary>
     /// <returns>
@@ -18,10 +19,35 @@ internal static class HistoryRecord
     /// wrongly imply timeline 1.
     /// </returns>
     public static ImmutableArray<HistoryLine>? Read(
-        StoredKey key,
+        RecordValue key,
         ImmutableArray<HistoryLine>? lastGood,
         RecordProblems problems
     ) => problems.ReadArray(key, Validate) is { } lines ? [.. lines.EnumerateArray().Select(ReadLine)] : lastGood;
+
+    /// <summary>
+    /// Returns a JSON array of lines, each <c>[timeline, lsn, reason, timestamp, leader]</c>. The last two elements are
+    /// optional.
+    /// </summary>
+    public static string Write(IEnumerable<HistoryLine> lines)
+    {
+        var record = new JsonArray();
+        foreach (var line in lines)
+        {
+            var elements = new JsonArray(line.ParentTimeline.Value, line.SwitchPoint.Value, line.Reason);
+            if (line.Timestamp is { } timestamp)
+            {
+                elements.Add((JsonNode)timestamp);
+                if (line.NewLeader is { } newLeader)
+                {
+                    elements.Add((JsonNode)newLeader);
+                }
+            }
+
+            record.Add((JsonNode)elements);
+        }
+
+        return JsonText.Compact(record);
+    }
 
     private static string? Validate(JsonElement lines) =>
         lines.EnumerateArray().All(IsValidLine) ? null : "a line does not begin with a timeline, an LSN and a reason";

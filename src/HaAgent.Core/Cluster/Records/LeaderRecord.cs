@@ -1,11 +1,10 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>Parses the <c>leader</c> key, which contains the leader's name as plain text.</summary>
-internal static class LeaderRecord
+public static class LeaderRecord
 {
     /// <summary>
     /// Parses the key. If the value is not a valid member name, the leader is <see cref="NodeName.Unreadable"/>.
@@ -14,7 +13,7 @@ internal static class LeaderRecord
     /// The parsed key. An empty value gives null, which means no leader, as in Patroni. Even so, no member can acquire
     /// the lock until the empty key is deleted.
     /// </returns>
-    public static LeaderKey? Read(StoredKey key, RecordProblems problems)
+    public static LeaderKey? Read(RecordValue key, RecordProblems problems)
     {
         if (key.Value.Length == 0)
         {
@@ -29,6 +28,6 @@ internal static class LeaderRecord
             name = NodeName.Unreadable;
         }
 
-        return new(name, new DcsVersion(key.ModRevision), key.Lease, new DcsVersion(key.CreateRevision));
+        return new(name, key.Version, key.Lease, key.FirstVersion);
     }
 }

@@ -1,16 +1,60 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
-/// Serializes the <c>/status</c> key, in which the leader publishes its WAL position and its slot positions.
+/// Reads and writes the <c>status</c> key, a JSON object with the leader's LSN and the LSNs of replication slots. Older
+/// Patroni versions wrote only the leader's LSN as a plain number, either to this key or to <c>optime/leader</c>.
 /// </summary>
-public static class StatusRecordWriter
+public static class StatusRecord
 {
     /// <summary>The JSON field for <see cref="ClusterStatus.FinalTimeline"/>. Patroni ignores it.</summary>
     public const string FinalTimelineField = "haagent_final_timeline";
+
+    private static readonly FieldRule OptimeRule = FieldRule.Lsn("optime");
+
+    /// <summary>
+    /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds
+    /// for the current LSNs.
+    /// </summary>
+    public static ClusterStatus Read(
+        RecordValue? status,
+        RecordValue? legacyOptime,
+        ClusterStatus lastGood,
+        RecordProblems problems
+    )
+    {
+        if ((status ?? legacyOptime) is not { } key)
+        {
+            return ClusterStatus.Empty;
+        }
+
+        var raw = status?.Value;
+        if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bareLsn))
+        {
+            return ClusterStatus.Empty with { Optime = new Lsn((ulong)bareLsn), Raw = raw };
+        }
+
+        if (problems.ReadObject(key, Validate) is not { } record)
+        {
+            return lastGood with { Raw = raw, FinalTimeline = default };
+        }
+
+        var extension = record.GetStructure("haagent", JsonValueKind.Object);
+        return new(record.GetLsn("optime"), SlotPositionsRecord.Read(record), ReadRetainSlots(record))
+        {
+            Timeline = TolerantJson.GetTimeline(extension?.GetField("timeline")),
+            Flushed = ReadFlushedLsns(extension),
+            FinalTimeline = TolerantJson.GetTimeline(record.GetField(FinalTimelineField)),
+            Raw = raw,
+        };
+    }
 
     /// <summary>Returns the JSON for the key.</summary>
     /// <param name="optime">The leader's LSN, which must be known.</param>
@@ -90,4 +134,35 @@ public static class StatusRecordWriter
 
         return JsonText.Compact(record);
     }
+
+    private static string? Validate(JsonElement record) =>
+        ReadRetainSlots(record).All(IsSlotName)
+            ? FieldRule.Check(record, OptimeRule)
+            : "retain_slots is not a list of slot names";
+
+    private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
+
+    private static ImmutableDictionary<string, Lsn> ReadFlushedLsns(JsonElement? extension)
+    {
+        var flushed = ImmutableDictionary<string, Lsn>.Empty;
+        if (extension?.GetStructure("flushed", JsonValueKind.Object) is not { } members)
+        {
+            return flushed;
+        }
+
+        foreach (var member in members.EnumerateObject())
+        {
+            if (TolerantJson.GetLsn(member.Value) is { IsKnown: true } lsn)
+            {
+                flushed = flushed.SetItem(member.Name, lsn);
+            }
+        }
+
+        return flushed;
+    }
+
+    private static ImmutableArray<string> ReadRetainSlots(JsonElement record) =>
+        record.GetStructure("retain_slots", JsonValueKind.Array) is { } names
+            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
+            : [];
 }

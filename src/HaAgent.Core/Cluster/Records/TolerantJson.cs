@@ -3,13 +3,13 @@ using System.Text.Json;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
 /// Reads JSON fields as any Patroni version writes them. Numbers and booleans may be strings, and a value of the wrong
 /// type counts as missing.
 /// </summary>
-internal static class TolerantJson
+public static class TolerantJson
 {
     /// <summary>
     /// Parses JSON text. Returns null if the text is invalid or its root value is not of the given

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>Collects the unreadable records while the keys of a cluster are parsed.</summary>
-internal sealed class RecordProblems
+/// <param name="findRecord">Returns the record that a key name stands for, or null.</param>
+public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
 {
     private readonly List<UnreadableRecord> _found = [];
 
@@ -17,24 +17,24 @@ internal sealed class RecordProblems
     /// Parses the value as a JSON object. If the value is invalid, records the problem and returns null.
     /// </summary>
     /// <param name="check">Returns an error message for an invalid object, or null.</param>
-    public JsonElement? ReadObject(StoredKey key, Func<JsonElement, string?>? check = null) =>
+    public JsonElement? ReadObject(RecordValue key, Func<JsonElement, string?>? check = null) =>
         Read(key, JsonValueKind.Object, check);
 
     /// <summary>Like <see cref="ReadObject"/>, but for a JSON array.</summary>
-    public JsonElement? ReadArray(StoredKey key, Func<JsonElement, string?> check) =>
+    public JsonElement? ReadArray(RecordValue key, Func<JsonElement, string?> check) =>
         Read(key, JsonValueKind.Array, check);
 
-    public void Add(StoredKey key, string problem) =>
+    public void Add(RecordValue key, string problem) =>
         _found.Add(
             new UnreadableRecord(
                 PrintableText.Excerpt(key.Name),
                 problem,
                 key.Value.GetHashCode(StringComparison.Ordinal),
-                DcsKeys.FindRecord(key.Name)
+                findRecord(key.Name)
             )
         );
 
-    private JsonElement? Read(StoredKey key, JsonValueKind kind, Func<JsonElement, string?>? check)
+    private JsonElement? Read(RecordValue key, JsonValueKind kind, Func<JsonElement, string?>? check)
     {
         if (JsonInput.TryParse(key.Value, out var root, out var problem, allowDuplicates: true))
         {

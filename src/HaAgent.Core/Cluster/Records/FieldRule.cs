@@ -2,7 +2,7 @@ using System.Text.Json;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>A validation rule for one field of a JSON record. A missing or null field is always valid.</summary>
 /// <param name="Expected">Describes a valid value. It completes the error message "NAME is not ...".</param>

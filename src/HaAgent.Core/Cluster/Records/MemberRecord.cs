@@ -1,16 +1,24 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
+using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
-using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>Parses a <c>members/NAME</c> key, as written by HaAgent or by any version of Patroni.</summary>
-internal static class MemberRecord
+/// <summary>Reads and writes a <c>members/NAME</c> key, as written by HaAgent or by any version of Patroni.</summary>
+public static class MemberRecord
 {
+    /// <summary>The feature flag of a member that supports timing settings below Patroni's minimums.</summary>
+    public const string ShortTimingFeature = "short-ttl";
+
+    /// <summary>
+    /// The maximum number of invalid settings to publish. The record must stay small, because it is rewritten every
+    /// <c>loop_wait</c>.
+    /// </summary>
+    private const int MaxInvalidSettings = 10;
+
     private static readonly FieldRule[] Rules =
     [
         FieldRule.Text("conn_url", "a postgres:// URL of printable characters", MemberUrl.IsSafeConnUrl),
@@ -34,7 +42,7 @@ internal static class MemberRecord
     /// overwritten manually has no lease and never expires. The member could then appear to be a running primary
     /// forever, which would block every election.
     /// </remarks>
-    public static Member Read(NodeName name, StoredKey key, Member? last, RecordProblems problems)
+    public static Member Read(NodeName name, RecordValue key, Member? last, RecordProblems problems)
     {
         if (last is { IsUnreadable: false } && WasReadFrom(last, key))
         {
@@ -45,7 +53,7 @@ internal static class MemberRecord
         {
             Name = name,
             LeaseId = key.Lease,
-            KeyVersion = new DcsVersion(key.ModRevision),
+            KeyVersion = key.Version,
         };
         if (
             MemberUrl.IsSafeConnUrl(key.Value)
@@ -70,9 +78,56 @@ internal static class MemberRecord
         };
     }
 
+    public static string Write(MemberRecordFields fields)
+    {
+        var record = new JsonObject
+        {
+            ["conn_url"] = fields.ConnUrl,
+            ["api_url"] = fields.ApiUrl,
+            ["state"] = WireFormat.StateText(fields.State),
+            ["role"] = WireFormat.RoleText(fields.Role),
+            ["version"] = ProductVersion.Patroni,
+        };
+        if (fields.ProxyUrl is { } proxyUrl)
+        {
+            record["proxy_url"] = proxyUrl;
+        }
+
+        if (fields.CheckpointAfterPromoteMissing)
+        {
+            record["checkpoint_after_promote"] = false;
+        }
+
+        if (JsonNode.Parse(fields.TagsJson) is JsonObject { Count: > 0 } tags)
+        {
+            record["tags"] = tags;
+        }
+
+        AddPendingRestart(record, fields.PendingRestart);
+        AddPositions(record, fields);
+        if (fields.ScheduledRestart is { } scheduled && JsonNode.Parse(scheduled.Json) is JsonObject published)
+        {
+            if (scheduled.PostmasterStart is { } started)
+            {
+                published["postmaster_start_time"] = IsoTime.FormatWithSpace(started);
+            }
+
+            record["scheduled_restart"] = published;
+        }
+
+        if (fields.Pause)
+        {
+            record["pause"] = true;
+        }
+
+        // Patroni ignores the unknown "haagent" field; haagentctl displays its content.
+        record["haagent"] = BuildHaAgentFields(fields);
+        return JsonText.Compact(record);
+    }
+
     /// <summary>Returns whether the key is unchanged since <paramref name="member"/> was parsed from it.</summary>
-    private static bool WasReadFrom(Member member, StoredKey key) =>
-        member.KeyVersion == new DcsVersion(key.ModRevision) && member.LeaseId == key.Lease && member.Raw == key.Value;
+    private static bool WasReadFrom(Member member, RecordValue key) =>
+        member.KeyVersion == key.Version && member.LeaseId == key.Lease && member.Raw == key.Value;
 
     private static Member Read(Member member, JsonElement record) =>
         member with
@@ -119,9 +174,7 @@ internal static class MemberRecord
 
     private static bool HasShortTimingFeature(JsonElement extension) =>
         extension.GetStructure("features", JsonValueKind.Array) is { } features
-        && features
-            .EnumerateArray()
-            .Any(feature => TolerantJson.GetText(feature) == MemberRecordWriter.ShortTimingFeature);
+        && features.EnumerateArray().Any(feature => TolerantJson.GetText(feature) == ShortTimingFeature);
 
     /// <summary>
     /// Parses the format of early Patroni versions:
@@ -144,5 +197,114 @@ internal static class MemberRecord
             ConnUrl = url[..queryStart],
             ApiUrl = parameter is null ? null : Uri.UnescapeDataString(parameter[ApiUrlParameterPrefix.Length..]),
         };
+    }
+
+    private static JsonObject BuildHaAgentFields(MemberRecordFields fields)
+    {
+        var section = new JsonObject
+        {
+            ["version"] = ProductVersion.Current,
+            ["features"] = new JsonArray(ShortTimingFeature),
+        };
+        if (fields.ShortTtl is { } ttl)
+        {
+            section["ttl"] = (long)ttl.TotalSeconds;
+        }
+
+        if (!fields.ShortTimingBlocker.IsNone)
+        {
+            section["short_ttl_blocked_by"] = fields.ShortTimingBlocker.Value;
+        }
+
+        if (!fields.UsableLogicalSlots.IsEmpty)
+        {
+            section["logical_slots"] = new JsonArray([.. fields.UsableLogicalSlots.Select(name => (JsonNode)name)]);
+        }
+
+        if (fields.WalKey is { } walKey)
+        {
+            section["wal_key"] = walKey;
+        }
+
+        if (fields.CopiedBytes is { } copied)
+        {
+            section["copied_bytes"] = copied.Value;
+        }
+
+        if (fields.Problem is { } problem)
+        {
+            section["problem"] = PrintableText.Escape(problem); // The text may contain control characters.
+        }
+
+        if (!fields.InvalidSettings.IsEmpty)
+        {
+            var messages = fields
+                .InvalidSettings.Take(MaxInvalidSettings)
+                .Select(setting => (JsonNode)PrintableText.Escape(setting.Message));
+            section["invalid_settings"] = new JsonArray([.. messages]);
+        }
+
+        if (fields.ReportsDcsRollback)
+        {
+            section["dcs_rollback"] = true;
+            section["cluster_timeline"] = fields.ClusterTimeline.Value;
+        }
+
+        if (fields.RollbackReports > 0)
+        {
+            section["dcs_rollback_reports"] = fields.RollbackReports;
+        }
+
+        if (fields.IsDataUnverified)
+        {
+            section["data_unverified"] = true;
+        }
+
+        return section;
+    }
+
+    private static void AddPendingRestart(JsonObject record, ImmutableArray<PendingParameter> pending)
+    {
+        if (pending.IsDefaultOrEmpty)
+        {
+            return;
+        }
+
+        var reasons = new JsonObject();
+        foreach (var parameter in pending)
+        {
+            reasons[parameter.Name] = new JsonObject
+            {
+                ["old_value"] = parameter.OldValue,
+                ["new_value"] = parameter.NewValue,
+            };
+        }
+
+        record["pending_restart"] = true;
+        record["pending_restart_reason"] = reasons;
+    }
+
+    private static void AddPositions(JsonObject record, MemberRecordFields fields)
+    {
+        AddIfKnown(record, "xlog_location", fields.XlogLocation);
+        AddIfKnown(record, "replay_lsn", fields.ReplayLsn);
+        AddIfKnown(record, "receive_lsn", fields.ReceiveLsn);
+        if (WireFormat.ReplicationStateText(fields.ReplicationState) is { } replicationState)
+        {
+            record["replication_state"] = replicationState;
+        }
+
+        if (fields.Timeline.IsKnown)
+        {
+            record["timeline"] = fields.Timeline.Value;
+        }
+    }
+
+    private static void AddIfKnown(JsonObject record, string name, Lsn position)
+    {
+        if (position.IsKnown)
+        {
+            record[name] = position.Value;
+        }
     }
 }

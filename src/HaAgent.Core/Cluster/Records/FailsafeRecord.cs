@@ -1,15 +1,31 @@
+using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>
-/// Serializes the <c>/failsafe</c> key and the body of <c>POST /failsafe</c>. During a DCS outage, the leader stays
-/// primary only if every member listed in the key acknowledges that request.
-/// </summary>
-public static class FailsafeRecordWriter
+/// <summary>Reads and writes the <c>failsafe</c> key, which maps member names to REST API URLs.</summary>
+public static class FailsafeRecord
 {
+    /// <summary>Returns the URLs by member name, or null if the value is unreadable.</summary>
+    public static ImmutableSortedDictionary<string, string>? Read(RecordValue key, RecordProblems problems)
+    {
+        if (problems.ReadObject(key, Validate) is not { } record)
+        {
+            return null;
+        }
+
+        var urls = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        foreach (var member in record.EnumerateObject())
+        {
+            urls[member.Name] = TolerantJson.GetText(member.Value) ?? "";
+        }
+
+        return urls.ToImmutable();
+    }
+
     /// <summary>Returns the body of <c>POST /failsafe</c>: the leader's name, addresses and slot positions.</summary>
     public static string WriteRequest(NodeIdentity leader, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
     {
@@ -40,4 +56,12 @@ public static class FailsafeRecordWriter
 
         return JsonText.Compact(record);
     }
+
+    private static string? Validate(JsonElement record) =>
+        record.EnumerateObject().All(IsValidEntry) ? null : "an entry is not a member name with a URL";
+
+    private static bool IsValidEntry(JsonProperty entry) =>
+        PrintableText.IsName(entry.Name)
+        && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
+        && MemberUrl.IsSafeApiUrl(entry.Value.GetString() ?? "");
 }

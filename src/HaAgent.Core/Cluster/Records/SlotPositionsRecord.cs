@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
 /// Parses the LSNs of replication slots in the <c>status</c> key and in the body of <c>POST /failsafe</c>.

@@ -1,16 +1,26 @@
 using System.Globalization;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
+using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>Parses the <c>failover</c> key, which contains a request for a switchover or failover.</summary>
-internal static class FailoverRecord
+/// <summary>Reads and writes the <c>failover</c> key, which contains a request for a switchover or failover.</summary>
+public static class FailoverRecord
 {
+    /// <summary>
+    /// The value that means no request. The key is cleared by writing this value, never by deleting it.
+    /// </summary>
+    public const string Cleared = "{}";
+
+    /// <summary>
+    /// The name of the field that allows a switchover to a candidate that lacks a copy of a logical slot. The field
+    /// appears in this record and in the body of <c>POST /switchover</c>. Patroni ignores the field.
+    /// </summary>
+    public const string AllowSlotLoss = "allow_slot_loss";
+
     private static readonly FieldRule[] Rules =
     [
         FieldRule.ShortText("leader"),
@@ -23,9 +33,9 @@ internal static class FailoverRecord
     /// The whole request is discarded if <c>leader</c>, <c>member</c> or <c>scheduled_at</c> is invalid. Ignoring only
     /// that field could turn a scheduled switchover into an immediate one, or a switchover into a forced failover.
     /// </remarks>
-    public static FailoverRequest Read(StoredKey key, RecordProblems problems)
+    public static FailoverRequest Read(RecordValue key, RecordProblems problems)
     {
-        var emptyRequest = FailoverRequest.None with { Version = new DcsVersion(key.ModRevision) };
+        var emptyRequest = FailoverRequest.None with { Version = key.Version };
         if (key.Value.Length == 0)
         {
             return emptyRequest;
@@ -48,8 +58,40 @@ internal static class FailoverRecord
             Leader = new NodeName(record.GetText("leader") ?? ""),
             Candidate = new NodeName(record.GetText("member") ?? ""),
             ScheduledAt = ParseTime(record.GetText("scheduled_at")),
-            AllowSlotLoss = record.GetBool(FailoverRecordWriter.AllowSlotLoss) ?? false,
+            AllowSlotLoss = record.GetBool(AllowSlotLoss) ?? false,
         };
+    }
+
+    /// <summary>Returns the JSON for a request. Empty names and a null time are omitted.</summary>
+    public static string Write(
+        NodeName leader,
+        NodeName candidate,
+        DateTimeOffset? scheduledAt,
+        bool allowSlotLoss = false
+    )
+    {
+        var record = new JsonObject();
+        if (!leader.IsNone)
+        {
+            record["leader"] = leader.Value;
+        }
+
+        if (!candidate.IsNone)
+        {
+            record["member"] = candidate.Value;
+        }
+
+        if (scheduledAt is { } at)
+        {
+            record["scheduled_at"] = IsoTime.Format(at);
+        }
+
+        if (allowSlotLoss)
+        {
+            record[AllowSlotLoss] = true;
+        }
+
+        return JsonText.Compact(record);
     }
 
     private static string? Validate(JsonElement record) => FieldRule.Check(record, Rules);

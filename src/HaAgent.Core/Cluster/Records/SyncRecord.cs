@@ -1,14 +1,15 @@
 using System.Text.Json;
-using HaAgent.Core.Cluster;
+using System.Text.Json.Nodes;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
-namespace HaAgent.Dcs.Records;
+namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
-/// Parses the <c>sync</c> key, which names the leader and the standbys that may have acknowledged its commits.
+/// Reads and writes the <c>sync</c> key, which names the leader and the standbys that may have acknowledged its
+/// commits.
 /// </summary>
-internal static class SyncRecord
+public static class SyncRecord
 {
     private static readonly FieldRule LeaderRule = FieldRule.ShortText("leader");
 
@@ -23,12 +24,11 @@ internal static class SyncRecord
     /// The last valid value cannot be used instead: the leader may have removed a standby in a later version of the key
     /// that this node never saw. Promoting that standby could lose acknowledged commits.
     /// </remarks>
-    public static SyncState Read(StoredKey key, RecordProblems problems)
+    public static SyncState Read(RecordValue key, RecordProblems problems)
     {
-        var version = new DcsVersion(key.ModRevision);
         if (problems.ReadObject(key, Validate) is not { } record)
         {
-            return new(NodeName.Unreadable, Quorum: 0, Voters: [], version);
+            return new(NodeName.Unreadable, Quorum: 0, Voters: [], key.Version);
         }
 
         return record.GetText("leader") is { } leader
@@ -36,12 +36,36 @@ internal static class SyncRecord
                 new NodeName(leader),
                 record.GetInteger("quorum", defaultValue: 0),
                 [.. Split(record.GetText("sync_standby"))],
-                version
+                key.Version
             )
             : SyncState.Off with
             {
-                Version = version,
+                Version = key.Version,
             };
+    }
+
+    /// <summary>Returns the JSON for the key.</summary>
+    /// <param name="quorum">
+    /// The number of other listed members that a candidate must compare its LSN with; 0 if every listed standby has
+    /// every commit.
+    /// </param>
+    /// <param name="standbys">The standby names, in any order. The leader's name, if present, is left out.</param>
+    public static string Write(NodeName leader, int quorum, IEnumerable<string> standbys)
+    {
+        var names = string.Join(
+            ',',
+            standbys
+                .Where(name => !name.Equals(leader.Value, StringComparison.OrdinalIgnoreCase))
+                .Order(StringComparer.Ordinal)
+        );
+        return JsonText.Compact(
+            new JsonObject
+            {
+                ["leader"] = leader.Value,
+                ["quorum"] = quorum,
+                ["sync_standby"] = names.Length > 0 ? names : null,
+            }
+        );
     }
 
     private static string? Validate(JsonElement record)
