@@ -2,24 +2,27 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Model;
 using HaAgent.Core.Threading;
+using HaAgent.Dcs.Contracts;
 
 namespace HaAgent.Dcs.Tests;
 
 /// <summary>
-/// The tests that every <see cref="IDcs"/> implementation must pass. Each implementation has a derived test class.
+/// The tests that every <see cref="IAgentDcs"/> must pass. Each implementation has a derived test class.
 /// </summary>
 public abstract class DcsContractTests
 {
     private const string MemberJson = """{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running"}""";
 
+    private static readonly TimeSpan ShortTtl = TimeSpan.FromSeconds(5);
+
     private readonly List<IDcs> _agents = [];
 
-    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+    protected static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     /// <summary>The clock that the DCS and the agents use.</summary>
     protected virtual TimeProvider Clock => TimeProvider.System;
 
-    private Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
+    protected Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
 
     [Fact]
     public Task ReturnsEmptyCluster_BeforeFirstWrite() =>
@@ -55,7 +58,7 @@ public abstract class DcsContractTests
             Assert.Equal(LeaseOutcome.Held, held.Outcome);
             Assert.True(held.SentAt >= before);
             Assert.True(held.SentAt <= Instant.Now(Clock));
-            Assert.InRange(held.GuaranteedFor, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
+            Assert.Equal(a.LeaseTerms.GetGuarantee(TimeSpan.FromSeconds(30)), held.GuaranteedFor);
             Assert.NotEqual(LeaseId.None, held.LeaseId);
         });
 
@@ -314,20 +317,200 @@ public abstract class DcsContractTests
                 await WriteAsync(a, DcsRecord.Status, $$"""{"optime":{{i}}}""");
             }
 
-            // The watch delivers events in order, so this notification follows the events of all writes above.
+            // Changes reach the cache in order, so this notification follows those of all writes above.
             var request = WaitForChangeAsync(a, DcsChange.Failover);
             await WriteAsync(b, DcsRecord.Failover, """{"member":"b"}""");
             await request.WaitAsync(TimeSpan.FromSeconds(10), Clock, Cancellation);
             Assert.False(woken.IsCompleted);
         });
 
-    /// <summary>Starts the DCS client of the agent with the given name. The base class disposes the client.</summary>
-    protected abstract IDcs Start(string name);
+    [Theory]
+    [InlineData(true, LockEndCause.Released)]
+    [InlineData(false, LockEndCause.Unknown)]
+    public Task ReportsRelease_OnlyWhenLeaseIsKnownToExist(bool hasMemberKey, LockEndCause expected) =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            if (hasMemberKey)
+            {
+                await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            }
+
+            var held = await a.AcquireAsync(Deadline, Cancellation);
+            Assert.Null((await WaitForStateAsync(b, state => !state.IsUnlocked)).VanishedLock);
+            await a.ReleaseAsync(Deadline, Cancellation);
+            var vanished = (await WaitForStateAsync(b, state => state.IsUnlocked)).VanishedLock;
+            Assert.Equal(
+                (held.LeaseId, expected, hasMemberKey),
+                (vanished!.Key.LeaseId, vanished.Cause, vanished.IsLeaseAlive)
+            );
+        });
+
+    /// <summary>One test covers everything that needs an expiry, because a lease lasts up to 20 seconds.</summary>
+    [Fact]
+    public Task KeepsLockForGuaranteedTimeAndThenExpiresIt() =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartWithShortLease("a"), StartAgent("b"));
+            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            var held = await a.AcquireAsync(Deadline, Cancellation);
+            Assert.Equal(a.LeaseTerms.GetGuarantee(ShortTtl), held.GuaranteedFor);
+            await WaitForStateAsync(b, state => !state.IsUnlocked);
+            await WaitUntilAsync(async () =>
+            {
+                await b.RenewSessionAsync(Deadline, Cancellation);
+                Assert.False(await b.IsBeingRenewedAsync(held.LeaseId, Deadline, Cancellation));
+                return b.Latest is DcsReading.Available { Cluster.IsUnlocked: true };
+            });
+            Assert.True(Instant.Now(Clock) >= held.SentAt + held.GuaranteedFor);
+            var expired = GetLatest(b);
+            Assert.Equal(
+                (LockEndCause.Expired, false),
+                (expired.VanishedLock!.Cause, expired.VanishedLock.IsLeaseAlive)
+            );
+            Assert.Empty(expired.Members);
+
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+            var lost = await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
+            Assert.Equal((LeaseOutcome.NotHeld, true), (lost.Outcome, lost.IsFree));
+            Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(WriteOutcome.Written, await a.WriteMemberAsync(MemberJson, Deadline, Cancellation));
+            Assert.NotEqual(held.LeaseId, Assert.Single((await ReadFreshAsync(b)).Members).LeaseId);
+        });
+
+    [Fact]
+    [Slow]
+    public Task DetectsThatAnotherProcessRenewsItsLease() =>
+        TestAsync(async () =>
+        {
+            var (a, sameName) = (StartWithShortLease("a"), StartAgent("a"));
+            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            var lease = Assert.Single((await ReadFreshAsync(a)).Members).LeaseId;
+            await WaitUntilAsync(async () =>
+            {
+                await a.RenewSessionAsync(Deadline, Cancellation);
+                return await sameName.IsBeingRenewedAsync(lease, Deadline, Cancellation);
+            });
+            Assert.Equal(lease, Assert.Single((await ReadFreshAsync(a)).Members).LeaseId);
+        });
+
+    [Fact]
+    public Task MovesLeaderKeyToNewLease_WhenTtlChanges() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            await a.AcquireAsync(Deadline, Cancellation);
+            var before = (await ReadFreshAsync(a)).Leader!;
+            var ttl = TimeSpan.FromSeconds(45);
+            a.Configure(ttl, TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+            var renewed = await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
+            var after = (await ReadFreshAsync(a)).Leader!;
+            Assert.Equal(a.LeaseTerms.GetGuarantee(ttl), renewed.GuaranteedFor);
+            Assert.Equal((renewed.LeaseId, before.FirstVersion), (after.LeaseId, after.FirstVersion));
+            Assert.NotEqual(before.LeaseId, after.LeaseId);
+            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+        });
+
+    [Fact]
+    public Task Reclaims_OnlyWhenLeaderKeyHasExpectedVersion() =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            await b.AcquireAsync(Deadline, Cancellation);
+            Assert.Equal(
+                LeaseOutcome.NotHeld,
+                (await a.ReclaimAsync(DcsVersion.Absent, Deadline, Cancellation)).Outcome
+            );
+            var version = (await ReadFreshAsync(a)).Leader!.Version;
+            Assert.Equal(LeaseOutcome.Held, (await a.ReclaimAsync(version, Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.NotHeld, (await b.ReclaimAsync(version, Deadline, Cancellation)).Outcome);
+            Assert.Equal(new NodeName("a"), (await ReadFreshAsync(b)).LeaderName);
+        });
+
+    [Fact]
+    public Task WritesNoKeyWithItsName_WhileNameIsUnverified() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            a.IsNameUnverified = true;
+            Assert.Equal(WriteOutcome.Unknown, await a.WriteMemberAsync(MemberJson, Deadline, Cancellation));
+            Assert.Equal(LeaseOutcome.Unknown, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.True(await ReadFreshAsync(a) is { IsUnlocked: true, Members.IsEmpty: true });
+            a.InheritLeases([]);
+            Assert.Equal(LeaseOutcome.Held, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+        });
+
+    [Fact]
+    public Task TakesOverMemberKeyAndReportsLease_AfterAgentRestart() =>
+        TestAsync(async () =>
+        {
+            var (before, after) = (StartAgent("a"), StartAgent("a"));
+            await before.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            var inherited = Assert.Single((await ReadFreshAsync(after)).Members).LeaseId;
+            var reported = LeaseId.None;
+            after.WritingMemberKey += lease => reported = lease;
+            after.InheritLeases([inherited]);
+            Assert.Equal(WriteOutcome.Written, await after.WriteMemberAsync(MemberJson, Deadline, Cancellation));
+            Assert.NotEqual(inherited, reported);
+            Assert.Equal(reported, Assert.Single((await ReadFreshAsync(after)).Members).LeaseId);
+        });
+
+    /// <summary>The repair after a rollback rewrites keys, and recognizes its success by their versions.</summary>
+    [Fact]
+    public Task AdvancesVersionAndMark_WhenValueIsUnchanged() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            await WriteAsync(a, DcsRecord.Config, """{"ttl":30}""");
+            var first = await ReadFreshAsync(a);
+            await WriteAsync(a, DcsRecord.Config, """{"ttl":30}""", first.ConfigVersion);
+            var second = await ReadFreshAsync(a);
+            Assert.True(first.ConfigVersion.IsOlderThan(second.ConfigVersion));
+            Assert.Equal(
+                (first.Mark with { Version = second.ConfigVersion }, first.Epoch),
+                (second.Mark, second.Epoch)
+            );
+        });
+
+    [Fact]
+    public Task PreservesNamesAndValuesThatNeedEscaping() =>
+        TestAsync(async () =>
+        {
+            const string Name = "nöde+1%41?x#y";
+            const string Config = """{"note":"größer \" & + %20"}""";
+            var a = StartAgent(Name);
+            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            await a.AcquireAsync(Deadline, Cancellation);
+            await WriteAsync(a, DcsRecord.Config, Config);
+            var state = await ReadFreshAsync(a);
+            Assert.Equal(
+                (Name, Name, Config),
+                (state.LeaderName.Value, Assert.Single(state.Members).Name.Value, state.Config?.Json)
+            );
+        });
+
+    [Fact]
+    public Task ChecksAccessWithoutChangingLock() =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            await a.AcquireAsync(Deadline, Cancellation);
+            var before = (await ReadFreshAsync(a)).Leader;
+            Assert.Null(await b.FindAccessProblemAsync(TimeSpan.FromSeconds(10), Cancellation));
+            Assert.Equal(before, (await ReadFreshAsync(a)).Leader);
+            Assert.Null(b.LoginError);
+        });
+
+    /// <summary>
+    /// Starts the DCS client of the agent with the given name, with the default timing settings. The base class
+    /// disposes the client.
+    /// </summary>
+    protected abstract IAgentDcs Start(string name);
 
     /// <summary>Runs a test. The simulator overrides this to run the test in simulated time.</summary>
     protected virtual Task RunAsync(Func<Task> test) => test();
 
-    private Task TestAsync(Func<Task> test) =>
+    protected Task TestAsync(Func<Task> test) =>
         RunAsync(async () =>
         {
             try
@@ -355,8 +538,37 @@ public abstract class DcsContractTests
             Cancellation
         );
 
-    private async Task<ClusterState> ReadFreshAsync(IDcs dcs) =>
+    protected async Task<ClusterState> ReadFreshAsync(IDcsRecords dcs) =>
         Assert.IsType<DcsReading.Available>(await dcs.ReadFreshAsync(Deadline, Cancellation)).Cluster;
+
+    private IAgentDcs StartWithShortLease(string name)
+    {
+        var agent = StartAgent(name);
+        agent.Configure(ShortTtl, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+        return agent;
+    }
+
+    private async Task<ClusterState> WaitForStateAsync(IDcs dcs, Func<ClusterState, bool> isExpected)
+    {
+        ClusterState? state = null;
+        await WaitUntilAsync(() =>
+        {
+            state = (dcs.Latest as DcsReading.Available)?.Cluster;
+            return Task.FromResult(state is not null && isExpected(state));
+        });
+        return state!;
+    }
+
+    /// <summary>Polls on <see cref="Clock"/>, so that it also works in simulated time.</summary>
+    private async Task WaitUntilAsync(Func<Task<bool>> condition)
+    {
+        var deadline = Instant.Now(Clock) + TimeSpan.FromSeconds(60);
+        while (!await condition())
+        {
+            Assert.True(Instant.Now(Clock) < deadline, "The condition is still false after 60 s.");
+            await Task.Delay(TimeSpan.FromMilliseconds(100), Clock, Cancellation);
+        }
+    }
 
     private static ClusterState GetLatest(IDcs dcs) => Assert.IsType<DcsReading.Available>(dcs.Latest).Cluster;
 
@@ -378,7 +590,7 @@ public abstract class DcsContractTests
         return notified.Task;
     }
 
-    private IDcs StartAgent(string name)
+    protected IAgentDcs StartAgent(string name)
     {
         var agent = Start(name);
         _agents.Add(agent);

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Dcs.Tests.Support;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 
@@ -14,10 +13,8 @@ public sealed class SharedConsul : SharedServer<ConsulServers>, IAsyncLifetime
     protected override Task<ConsulServers> StartAsync() => ConsulServers.StartAsync();
 }
 
-public sealed class ConsulContractTests(SharedConsul consul) : DcsContractTests, IClassFixture<SharedConsul>
+public sealed class ConsulContractTests(SharedConsul consul) : BackendContractTests, IClassFixture<SharedConsul>
 {
-    private readonly string _scope = Guid.NewGuid().ToString("N");
-
-    protected override IDcs Start(string name) =>
-        new ConsulTestAgent(name, _scope, new JsonObject { ["url"] = consul.Url }).Dcs;
+    protected override IDcsBackend CreateBackend(string scope, string memberName) =>
+        DcsFactory.Create("consul", new JsonObject { ["url"] = consul.Url }, scope, "service", memberName);
 }

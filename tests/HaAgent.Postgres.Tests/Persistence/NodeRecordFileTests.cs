@@ -81,6 +81,20 @@ public sealed class NodeRecordFileTests
     }
 
     [Fact]
+    public async Task ReadsFileOfEarlierVersion()
+    {
+        const string Content = """
+            {"system_identifier":"1","copy_id":"","timeline":3,"lsn":40,"unverified":false,"newer_history":false,
+            "cluster_timeline":4,"dcs_cluster_id":14841639068965178418,"dcs_revision":17,"sync_leader":"",
+            "sync_quorum":0,"sync_standbys":[]}
+            """;
+        await using var a = await TestServer.OpenAsync();
+        await File.WriteAllTextAsync(GetPath(a), Content, TestServer.Cancellation);
+        using var file = await OpenAsync(a);
+        Assert.Equal(new DcsMark(14841639068965178418, new DcsVersion(17)), file.Read()?.Dcs);
+    }
+
+    [Fact]
     public async Task ReturnsError_WhenFileCannotBeWritten()
     {
         await using var a = await TestServer.OpenAsync();

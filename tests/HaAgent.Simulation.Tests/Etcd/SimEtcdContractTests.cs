@@ -1,4 +1,4 @@
-using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Tests;
 
 namespace HaAgent.Simulation.Tests.Etcd;
@@ -12,7 +12,7 @@ public abstract class SimEtcdContractTests(int members) : DcsContractTests
 
     protected override TimeProvider Clock => _fixture.Clock;
 
-    protected override IDcs Start(string name) => _fixture.StartClient(name);
+    protected override IAgentDcs Start(string name) => _fixture.StartClient(name);
 
     protected override Task RunAsync(Func<Task> test)
     {

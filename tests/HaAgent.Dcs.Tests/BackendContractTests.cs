@@ -1,0 +1,67 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Contracts;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Dcs.Tests;
+
+/// <summary>
+/// The tests that every backend of <see cref="DcsFactory"/> must pass against a real server: those of the agent's
+/// connection, and those of the connection for <c>haagentctl</c>. Each test has its own cluster name.
+/// </summary>
+public abstract class BackendContractTests : DcsContractTests
+{
+    private readonly string _scope = Guid.NewGuid().ToString("N");
+
+    [Fact]
+    public Task OperatorReadsAndWritesKeysOfAgents() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            var held = await a.AcquireAsync(Deadline, Cancellation);
+            await using var client = OpenForOperator(_scope);
+            Assert.Equal(held.LeaseId, (await ReadFreshAsync(client)).Leader?.LeaseId);
+            Assert.Equal(WriteOutcome.Written, await WriteConfigAsync(client, """{"ttl":40}"""));
+            Assert.Equal(WriteOutcome.Conflict, await WriteConfigAsync(client, """{"ttl":50}"""));
+            Assert.Equal("""{"ttl":40}""", (await ReadFreshAsync(a)).Config?.Json);
+        });
+
+    [Fact]
+    public Task OperatorDeletesOnlyTheNamedCluster() =>
+        TestAsync(async () =>
+        {
+            await using var client = OpenForOperator(_scope);
+            await using var neighbor = OpenForOperator(_scope + "2");
+            await WriteConfigAsync(client, "{}");
+            await WriteConfigAsync(neighbor, "{}");
+            await StartAgent("a").AcquireAsync(Deadline, Cancellation);
+            Assert.Equal(WriteOutcome.Written, await client.DeleteClusterAsync(Deadline, Cancellation));
+            Assert.True(await ReadFreshAsync(client) is { Config: null, IsUnlocked: true });
+            Assert.NotNull((await ReadFreshAsync(neighbor)).Config);
+        });
+
+    [Fact]
+    public async Task PassesHandshakeCheck() =>
+        Assert.Empty(await CreateBackend(_scope, "a").CheckHandshakeAsync(Clock, Cancellation));
+
+    [Fact]
+    public Task KeepsLock_WhenConfigurationIsReloaded() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            var held = await a.AcquireAsync(Deadline, Cancellation);
+            await a.ReloadAsync(CreateBackend(_scope, "a"), Cancellation);
+            Assert.Equal(held.LeaseId, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).LeaseId);
+        });
+
+    /// <summary>Calls <see cref="DcsFactory.Create"/> with a section for the test's server.</summary>
+    protected abstract IDcsBackend CreateBackend(string scope, string memberName);
+
+    protected sealed override IAgentDcs Start(string name) =>
+        CreateBackend(_scope, name).Start(HaSettings.Default.Timing, Clock, new Random(), NullLogger.Instance);
+
+    private IOperatorDcs OpenForOperator(string scope) => CreateBackend(scope, memberName: "").OpenForOperator(Clock);
+
+    private Task<WriteOutcome> WriteConfigAsync(IOperatorDcs client, string json) =>
+        client.WriteAsync(DcsRecord.Config, json, DcsVersion.Absent, Deadline, Cancellation);
+}
