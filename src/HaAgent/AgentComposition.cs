@@ -128,7 +128,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         // Open the guard before the DCS client starts, because the guard must record each lease that the member key
         // uses.
-        _guard = LeaseGuard.Open(options, GetTtlInForce, Clock, log.CreateLogger("HaAgent.Guard"));
+        _guard = LeaseGuard.Open(options, GetLeaseGuarantee, Clock, log.CreateLogger("HaAgent.Guard"));
         _dcs = StartDcsClient();
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
 
@@ -303,7 +303,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         };
     }
 
-    private TimeSpan GetTtlInForce() => (_publishedStatus.Latest?.Settings ?? _settings.Current).Ttl;
+    private TimeSpan GetLeaseGuarantee() => _publishedStatus.Latest?.LeaseTiming.Ttl ?? _settings.Current.Ttl;
 
     private IAgentDcs StartDcsClient()
     {

@@ -18,7 +18,7 @@ public enum WatchdogMode
 
 /// <summary>The <c>watchdog</c> section.</summary>
 /// <param name="SafetyMargin">
-/// The watchdog resets the host this long before the leader's lease expires; null for half of <c>ttl</c>.
+/// The watchdog resets the host this long before the leader's lease expires; null for half of the lease.
 /// </param>
 /// <param name="IsPipe">Whether the device is a named pipe for tests (<c>driver: testing</c>).</param>
 public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan? SafetyMargin, bool IsPipe)

@@ -66,7 +66,7 @@ public sealed record DcsState
     internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>
-    internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan ttl)
+    internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan leaseExpiry)
     {
         if (Loss is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
         {
@@ -82,7 +82,7 @@ public sealed record DcsState
             cause == LockEndCause.Expired
             && formerLeader != self
             && LeaderActiveAt is { } activeAt
-            && at - activeAt < ttl - LeaderLoss.ExpiryTolerance;
+            && at - activeAt < leaseExpiry - LeaderLoss.ExpiryTolerance;
         return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
     }
 

@@ -5,8 +5,8 @@ namespace HaAgent.Core.Cluster;
 /// <summary>Describes how the leader key disappeared.</summary>
 /// <param name="Cause">The cause that the DCS backend reported.</param>
 /// <param name="ExpiredEarly">
-/// Whether the lease expired less than <c>ttl</c> after the leader's last visible activity in the DCS. Always false if
-/// this node was the leader.
+/// Whether the lease ended sooner after the leader's last visible activity than the DCS lets a lease expire. Always
+/// false if this node was the leader.
 /// </param>
 public sealed record LeaderLoss(Instant At, NodeName Leader, LockEndCause Cause, bool ExpiredEarly)
 {

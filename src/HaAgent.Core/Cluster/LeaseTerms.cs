@@ -1,3 +1,5 @@
+using HaAgent.Core.Settings;
+
 namespace HaAgent.Core.Cluster;
 
 /// <summary>Describes how long the leases of a DCS last for a given <c>ttl</c> setting.</summary>
@@ -10,6 +12,9 @@ public sealed record LeaseTerms(int ExpiryFactor, TimeSpan MinLeaseTtl)
 {
     /// <summary>The terms of a DCS that guarantees a lease for <c>ttl</c> and expires it then.</summary>
     public static readonly LeaseTerms Exact = new(1, TimeSpan.Zero);
+
+    /// <summary>The shortest guarantees that any backend may give. The safety proof is checked for them too.</summary>
+    public static readonly LeaseTerms Weakest = new(2, TimingLimits.Minimums.Ttl);
 
     /// <summary>Returns the TTL that the agent requests for its lease.</summary>
     public TimeSpan GetLeaseTtl(TimeSpan ttl) => ttl / ExpiryFactor > MinLeaseTtl ? ttl / ExpiryFactor : MinLeaseTtl;

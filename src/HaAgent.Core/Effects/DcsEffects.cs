@@ -75,11 +75,8 @@ internal sealed class DcsEffects(
     /// </summary>
     public void CreateFirstLock(NodeView view)
     {
-        var ttl =
-            view.State.Leadership.DcsTiming is { } timing && timing.Ttl < view.Settings.Ttl
-                ? timing.Ttl
-                : view.Settings.Ttl;
-        loop.Node.Apply(new FirstLockRequested(LeaseTimes.From(Now, ttl).GuardAt));
+        var guarantee = view.State.Leadership.LimitToNextLease(view.LeaseTiming.Ttl);
+        loop.Node.Apply(new FirstLockRequested(LeaseTimes.From(Now, guarantee).GuardAt));
         if (tryArmGuard())
         {
             SendLeaseRequest(view, DcsRequest.ForceAcquiring, cancellationToken =>
@@ -350,7 +347,7 @@ internal sealed class DcsEffects(
             new LockReleased(
                 IsConfirmed: outcome is WriteOutcome.Written or WriteOutcome.Conflict,
                 release.AbstainFor,
-                view.Settings.Ttl,
+                view.LeaseExpiry,
                 Now
             )
         );

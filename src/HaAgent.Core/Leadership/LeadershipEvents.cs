@@ -43,7 +43,7 @@ public sealed record LockReleaseStarted : NodeEvent;
 /// <param name="AbstainFor">
 /// How long this node abstains from elections; <see cref="TimeSpan.MaxValue"/> means forever.
 /// </param>
-public sealed record LockReleased(bool IsConfirmed, TimeSpan AbstainFor, TimeSpan Ttl, Instant At) : NodeEvent;
+public sealed record LockReleased(bool IsConfirmed, TimeSpan AbstainFor, TimeSpan LeaseExpiry, Instant At) : NodeEvent;
 
 /// <summary>This node has created the <c>/initialize</c> key and will bootstrap the cluster.</summary>
 public sealed record BootstrapClaimed : NodeEvent;
@@ -63,4 +63,4 @@ public sealed record TimelineReservationCompleted(Timeline Next, WriteOutcome Ou
 /// The DCS client is about to receive new timing settings. If <c>ttl</c> has changed, write authority is limited to
 /// what a lease with the new <c>ttl</c> would grant from now.
 /// </summary>
-public sealed record TimingConfigured(Timing Timing, Instant At) : NodeEvent;
+public sealed record TimingConfigured(Timing Timing, LeaseTerms Terms, Instant At) : NodeEvent;

@@ -21,11 +21,14 @@ public sealed record LeadershipState
     /// <summary>The write authority, ignoring pause mode.</summary>
     public WriteAuthority Authority { get; private init; } = new WriteAuthority.None();
 
-    /// <summary>The DCS ID of the last confirmed lease; 0 if there was none.</summary>
+    /// <summary>The DCS ID of the last confirmed lease; none if there was none.</summary>
     public LeaseId LeaseId { get; private init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
     public Timing? DcsTiming { get; private init; }
+
+    /// <summary>The lease terms of the DCS when <see cref="DcsTiming"/> was set.</summary>
+    public LeaseTerms DcsTerms { get; private init; } = LeaseTerms.Exact;
 
     /// <summary>When the next renewal is due; zero means immediately.</summary>
     public Instant RenewAt { get; private init; }
@@ -164,12 +167,12 @@ public sealed record LeadershipState
             ? Instant.Max(completed.At, RenewAt + RetryDelay)
             : completed.At + RetryDelay;
 
-    private LeadershipState WithConfirmedLease(LeaseResult result, Timing timing)
+    private LeadershipState WithConfirmedLease(LeaseResult result, Timing settings)
     {
         // If ttl was lowered after this request was sent, assume the shorter ttl. The next request may move the leader
         // key to a shorter lease, and the response to that request may be lost.
-        var ttl = DcsTiming is { } current && current.Ttl < result.GuaranteedFor ? current.Ttl : result.GuaranteedFor;
-        var times = LeaseTimes.From(result.SentAt, ttl);
+        var times = LeaseTimes.From(result.SentAt, LimitToNextLease(result.GuaranteedFor));
+        var timing = LeaseTimes.FitTiming(settings, DcsTerms);
         return this with
         {
             Authority = new WriteAuthority.Lease(times),
@@ -180,6 +183,12 @@ public sealed record LeadershipState
             GuardDeadlineAtRefusal = null,
         };
     }
+
+    /// <summary>
+    /// Returns the given duration, but at most the guarantee of a lease that the DCS client would request now.
+    /// </summary>
+    internal TimeSpan LimitToNextLease(TimeSpan duration) =>
+        DcsTiming is { } timing && DcsTerms.GetGuarantee(timing.Ttl) is var next && next < duration ? next : duration;
 
     /// <summary>
     /// Revokes write authority before the lock is released, whether or not the release then succeeds.
@@ -196,7 +205,9 @@ public sealed record LeadershipState
         // After an unconfirmed release, the leader key may remain until its lease expires. Abstain from elections for
         // at least that long, because the reason for the release may still apply.
         var abstainFor =
-            released.IsConfirmed || released.AbstainFor > released.Ttl ? released.AbstainFor : released.Ttl;
+            released.IsConfirmed || released.AbstainFor > released.LeaseExpiry
+                ? released.AbstainFor
+                : released.LeaseExpiry;
         return this with
         {
             PendingDcsRequest = DcsRequest.None,
@@ -255,12 +266,12 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Records new timing settings. If <c>ttl</c> changes, write authority is limited to what a lease with the new
-    /// <c>ttl</c> would grant from now.
+    /// Records new timing settings. If <c>ttl</c> or the terms change, write authority is limited to what a new lease
+    /// would grant from now.
     /// </summary>
-    internal LeadershipState WithTiming(Timing timing, Instant at)
+    internal LeadershipState WithTiming(Timing timing, LeaseTerms terms, Instant at)
     {
-        if (DcsTiming?.Ttl == timing.Ttl)
+        if (DcsTiming?.Ttl == timing.Ttl && DcsTerms == terms)
         {
             return this with { DcsTiming = timing };
         }
@@ -268,7 +279,8 @@ public sealed record LeadershipState
         return this with
         {
             DcsTiming = timing,
-            Authority = Authority.LimitTo(LeaseTimes.From(at, timing.Ttl)),
+            DcsTerms = terms,
+            Authority = Authority.LimitTo(LeaseTimes.From(at, terms.GetGuarantee(timing.Ttl))),
             RenewAt = Authority is WriteAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
         };
     }

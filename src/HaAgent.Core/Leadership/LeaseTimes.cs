@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -23,6 +24,8 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
 {
     /// <summary>The largest assumed relative difference between the clock rates of two hosts.</summary>
     public const double ClockRateError = 0.001;
+
+    private const int MaxRenewalsBeforeFence = 8;
 
     private static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MinRenewalInterval = TimeSpan.FromMilliseconds(100);
@@ -50,7 +53,28 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
         return Max(interval, MinRenewalInterval);
     }
 
+    /// <summary>Returns the timing that applies to the lease in a DCS with the given terms.</summary>
+    /// <returns>
+    /// The guaranteed time as <see cref="Timing.Ttl"/>, and as <see cref="Timing.RetryTimeout"/> the part of
+    /// <c>retry_timeout</c> that fits between a renewal and the fence. With <see cref="LeaseTerms.Exact"/>, valid
+    /// settings are returned unchanged. The values need not be whole seconds.
+    /// </returns>
+    /// <remarks>
+    /// The leader renews more often to make room for <c>retry_timeout</c>. It does not renew more than once a second or
+    /// eight times before the fence, because that would add much load to the DCS and little time for retries.
+    /// </remarks>
+    public static Timing FitTiming(Timing timing, LeaseTerms terms)
+    {
+        ArgumentNullException.ThrowIfNull(timing);
+        ArgumentNullException.ThrowIfNull(terms);
+        var guarantee = terms.GetGuarantee(timing.Ttl);
+        var untilFence = From(Instant.Zero, guarantee).FenceAt - Instant.Zero;
+        var available = untilFence - Max(TimingLimits.Minimums.LoopWait, untilFence / MaxRenewalsBeforeFence);
+        return new(guarantee, timing.LoopWait, available < timing.RetryTimeout ? available : timing.RetryTimeout);
+    }
+
     /// <summary>Returns by how much a renewal can be delayed before the primary is fenced.</summary>
+    /// <param name="timing">A result of <see cref="FitTiming"/>.</param>
     public static TimeSpan GetRenewalMargin(Timing timing)
     {
         ArgumentNullException.ThrowIfNull(timing);

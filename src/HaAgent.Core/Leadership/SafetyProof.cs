@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -49,13 +50,18 @@ public static class SafetyProof
         return null;
     }
 
-    private static IEnumerable<ProofCondition> GetConditions(Timing timing, SafetyConstants constants)
+    /// <summary>Returns the conditions for the longest and for the shortest guarantee that a DCS may give.</summary>
+    private static IEnumerable<ProofCondition> GetConditions(Timing timing, SafetyConstants constants) =>
+        GetConditions(timing, LeaseTerms.Exact, constants).Concat(GetConditions(timing, LeaseTerms.Weakest, constants));
+
+    private static IEnumerable<ProofCondition> GetConditions(Timing timing, LeaseTerms terms, SafetyConstants constants)
     {
-        var times = constants.ComputeLeaseTimes(Instant.Zero, timing.Ttl);
-        return GetLeaseConditions(timing, times).Concat(GetFencingConditions(timing, times, constants));
+        var lease = LeaseTimes.FitTiming(timing, terms);
+        var times = constants.ComputeLeaseTimes(Instant.Zero, lease.Ttl);
+        return GetLeaseConditions(timing, lease, times).Concat(GetFencingConditions(timing, times, constants));
     }
 
-    private static IEnumerable<ProofCondition> GetLeaseConditions(Timing timing, LeaseTimes times)
+    private static IEnumerable<ProofCondition> GetLeaseConditions(Timing timing, Timing lease, LeaseTimes times)
     {
         var sent = Instant.Zero;
         yield return new ProofCondition(
@@ -75,17 +81,18 @@ public static class SafetyProof
         );
         yield return new ProofCondition(
             nameof(LeaseTimes.ClockRateError),
-            "0.1% of ttl is reserved for clock drift",
-            times.LeaseEnd - sent <= timing.Ttl * (1 - 0.001)
+            "0.1% of the guaranteed time is reserved for clock drift",
+            times.LeaseEnd - sent <= lease.Ttl * (1 - 0.001)
         );
 
-        var interval = times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
+        var interval = times.GetRenewalInterval(lease.LoopWait, lease.RetryTimeout);
         yield return new ProofCondition(
             nameof(LeaseTimes.GetRenewalInterval),
-            "a renewal is due within loop_wait and has a full retry_timeout before the fence",
+            "a renewal is due within loop_wait and has at least one second for retries before the fence",
             interval > TimeSpan.Zero
                 && interval <= timing.LoopWait
-                && sent + interval + timing.RetryTimeout <= times.FenceAt
+                && lease.RetryTimeout >= TimeSpan.FromSeconds(1)
+                && sent + interval + lease.RetryTimeout <= times.FenceAt
         );
     }
 

@@ -123,6 +123,7 @@ internal sealed class Cycle(
         )
         {
             IsTick = _tickDue,
+            LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,
             Utc = dependencies.Clock.GetUtcNow(),
         };

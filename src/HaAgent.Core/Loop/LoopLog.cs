@@ -73,6 +73,26 @@ internal static partial class LoopLog
     )]
     public static partial void ShortTimingEnded(ILogger logger, string current);
 
+    [LoggerMessage(
+        EventId = 1700,
+        Level = LogLevel.Information,
+        Message = "With {Current}, the DCS guarantees a lease for {Guarantee:0.#} s. A leader renews it every {Interval:0.0} s, and fences its primary if a renewal is delayed by {Margin:0.0} s"
+    )]
+    public static partial void LeaseIsShorterThanTtl(
+        ILogger logger,
+        Timing current,
+        double guarantee,
+        double interval,
+        double margin
+    );
+
+    [LoggerMessage(
+        EventId = 1701,
+        Level = LogLevel.Warning,
+        Message = "The shortest lease of the DCS expires after {Expiry:0.#} s, so the failover after a lost host takes that long, although ttl is {Ttl:0} s"
+    )]
+    public static partial void LeaseOutlastsTtl(ILogger logger, double expiry, double ttl);
+
     [LoggerMessage(EventId = 1831, Message = "A delay came close to the margin of {Current}: {Problem}")]
     public static partial void TimingMarginIsSmall(ILogger logger, LogLevel level, Timing current, string problem);
 

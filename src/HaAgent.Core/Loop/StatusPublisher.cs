@@ -72,6 +72,7 @@ internal sealed class StatusPublisher(
                 IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
                 AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
                 Settings = view.Settings,
+                LeaseTerms = view.LeaseTerms,
                 Cluster = view.Cluster,
                 LastCluster = _lastSnapshot?.Cluster,
                 LastClusterValidUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,

@@ -62,7 +62,7 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
     {
         var (renewal, stall) = (_longestRenewal, _longestStall);
         (_longestRenewal, _longestStall) = (TimeSpan.Zero, TimeSpan.Zero);
-        var margin = LeaseTimes.GetRenewalMargin(view.Settings.Timing);
+        var margin = LeaseTimes.GetRenewalMargin(view.LeaseTiming);
         if (stall > margin * WarningFraction)
         {
             // A stall of the loop also delays the response to a renewal, so DCS latency is not reported as well.
@@ -110,8 +110,9 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
     {
         var settings = view.Settings;
         var isProfileInForce = settings.Timing == settings.Profile.Timing;
+        var margin = LeaseTimes.GetRenewalMargin(view.LeaseTiming);
         var problem =
-            $"{measurement}, and a primary is fenced after a delay of {Format(LeaseTimes.GetRenewalMargin(settings.Timing))}; "
+            $"{measurement}, and a primary is fenced after a delay of {Format(margin)}; "
             + $"{advice}, or {(isProfileInForce ? "set haagent.failover_profile to default" : "raise ttl")}";
         var level = _logFilter.GetLevel(kind, text: "");
         LoopLog.TimingMarginIsSmall(loop.Logger, level, settings.Timing, problem);

@@ -2,6 +2,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using Microsoft.Extensions.Logging;
 
@@ -14,6 +15,7 @@ namespace HaAgent.Core.Loop;
 internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
 {
     private (string? Configured, string? Obstacle) _lastLogged;
+    private (Timing? Settings, Timing? Lease, TimeSpan Expiry) _lastLoggedLease;
 
     /// <summary>
     /// Applies the timing settings if they have changed. A shorter <c>ttl</c> is postponed while fencing or a job
@@ -25,7 +27,7 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         LogShortTiming(view);
         var timing = view.Settings.Timing;
         if (
-            timing == view.State.Leadership.DcsTiming
+            (timing == view.State.Leadership.DcsTiming && view.LeaseTerms == view.State.Leadership.DcsTerms)
             || (timing.Ttl < view.State.Leadership.DcsTiming?.Ttl && MustKeepLongerLease(view))
         )
         {
@@ -34,7 +36,7 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
 
         // Once the DCS client has a shorter ttl, it may move the leader key to a shorter lease, and the response may be
         // lost. So shorten the write authority and the guard's deadline first, and configure the client last.
-        var timingEvent = new TimingConfigured(timing, view.At);
+        var timingEvent = new TimingConfigured(timing, view.LeaseTerms, view.At);
         var updated = view with { State = view.State.Apply(timingEvent) };
         if (GuardPolicy.GetCommand(updated) is LeaseGuardCommand.Arm arm && !arm.ApplyTo(dependencies.Guard))
         {
@@ -43,7 +45,36 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
 
         node.Apply(timingEvent);
         dependencies.Dcs.Configure(timing.Ttl, timing.LoopWait, timing.RetryTimeout);
+        LogLeaseTiming(updated);
         return updated;
+    }
+
+    /// <summary>Logs the effect of a DCS whose leases do not last exactly <c>ttl</c>, whenever that changes.</summary>
+    private void LogLeaseTiming(NodeView view)
+    {
+        var (settings, lease, expiry) = (view.Settings.Timing, view.LeaseTiming, view.LeaseExpiry);
+        if (_lastLoggedLease == (settings, lease, expiry))
+        {
+            return;
+        }
+
+        _lastLoggedLease = (settings, lease, expiry);
+        if (lease != settings)
+        {
+            var times = LeaseTimes.From(view.At, lease.Ttl);
+            LoopLog.LeaseIsShorterThanTtl(
+                logger,
+                settings,
+                lease.Ttl.TotalSeconds,
+                times.GetRenewalInterval(lease.LoopWait, lease.RetryTimeout).TotalSeconds,
+                LeaseTimes.GetRenewalMargin(lease).TotalSeconds
+            );
+        }
+
+        if (expiry > settings.Ttl)
+        {
+            LoopLog.LeaseOutlastsTtl(logger, expiry.TotalSeconds, settings.Ttl.TotalSeconds);
+        }
     }
 
     /// <summary>Logs whether short timing is in force, and why not, whenever that changes.</summary>

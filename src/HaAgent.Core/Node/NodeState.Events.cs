@@ -86,7 +86,7 @@ public sealed partial record NodeState
             },
             TimingConfigured configured => this with
             {
-                Leadership = Leadership.WithTiming(configured.Timing, configured.At),
+                Leadership = Leadership.WithTiming(configured.Timing, configured.Terms, configured.At),
                 Housekeeping =
                     Leadership.DcsTiming?.Ttl == configured.Timing.Ttl
                         ? Housekeeping

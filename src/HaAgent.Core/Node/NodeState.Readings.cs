@@ -451,7 +451,7 @@ public sealed partial record NodeState
         };
         if (cluster.Leader is null)
         {
-            var dcsState = state.Dcs.WithoutLeader(cluster, view.Self, view.At, view.Settings.Ttl);
+            var dcsState = state.Dcs.WithoutLeader(cluster, view.Self, view.At, view.LeaseExpiry);
             return state with { Dcs = dcsState, Peers = dcsState.Loss == Dcs.Loss ? Peers : Peers.WithoutReadings() };
         }
 

@@ -88,7 +88,7 @@ public sealed partial record NodeState
         // key only after one of them has been rewritten, or after a restored lease would have expired.
         var isLive =
             (key.Version, leader.KeyVersion) != rollback.LeaderVersions
-            || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
+            || view.At >= rollback.NoticedAt + (2 * view.LeaseExpiry);
         return isLive
             && leader.LeaseId == key.LeaseId
             && leader is { IsRunning: true, ReportsDcsRollback: false }

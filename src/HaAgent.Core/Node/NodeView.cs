@@ -43,6 +43,21 @@ public sealed record NodeView(
 
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
+    /// <summary>How long leases last in this cluster's DCS.</summary>
+    public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
+
+    /// <summary>
+    /// The timing of the leader's lease. Its <c>ttl</c> is the time that the DCS guarantees, which may be less than the
+    /// setting. Every deadline for writes follows from this value.
+    /// </summary>
+    public Timing LeaseTiming => LeaseTimes.FitTiming(Settings.Timing, LeaseTerms);
+
+    /// <summary>
+    /// How long after its last renewal a lease expires, which may be more than <c>ttl</c>. Code that waits for a key to
+    /// expire uses this value.
+    /// </summary>
+    public TimeSpan LeaseExpiry => LeaseTerms.GetExpiry(Settings.Ttl);
+
     /// <summary>
     /// The current write authority, which is the permission to accept writes until a deadline. During a pause the
     /// authority has no deadline, because the operator is in control.

@@ -5,6 +5,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Policy;
 
@@ -80,19 +81,19 @@ internal static class FailsafePolicy
 
         return view.State.Leadership.Authority switch
         {
-            WriteAuthority.Lease { Times: var times } => Instant.Max(
-                view.State.Failsafe.NextRequestAt,
-                GetRenewalTime(times) + ((times.FenceAt - GetRenewalTime(times)) / 2)
-            ),
+            WriteAuthority.Lease { Times: var times } when GetRenewalTime(times, view.LeaseTiming) is var renewAt =>
+                Instant.Max(view.State.Failsafe.NextRequestAt, renewAt + ((times.FenceAt - renewAt) / 2)),
+
+            // A promise lasts for ttl, whatever the DCS guarantees.
             WriteAuthority.FailsafePromises { Times: var times } => Instant.Max(
                 view.State.Failsafe.NextRequestAt,
-                GetRenewalTime(times)
+                GetRenewalTime(times, view.Settings.Timing)
             ),
             _ => null,
         };
 
-        Instant GetRenewalTime(LeaseTimes times) =>
-            times.SentAt + times.GetRenewalInterval(view.Settings.LoopWait, view.Settings.RetryTimeout);
+        static Instant GetRenewalTime(LeaseTimes times, Timing timing) =>
+            times.SentAt + times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
     }
 
     /// <summary>

@@ -22,7 +22,7 @@ public static class AgentRestartCheck
 
             // Only this process knows the schedule.
             { ScheduledRestart: not null } => "a restart of PostgreSQL is scheduled",
-            _ when status.IsLeader(now) && !status.IsLeader(now + (status.Settings.Ttl / 2)) =>
+            _ when status.IsLeader(now) && !status.IsLeader(now + (status.LeaseTiming.Ttl / 2)) =>
                 "less than half of the lease remains",
             _ => null,
         };

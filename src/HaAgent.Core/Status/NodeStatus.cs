@@ -48,6 +48,12 @@ public sealed record NodeStatus
     public required PostgresReading Postgres { get; init; }
     public required HaSettings Settings { get; init; }
 
+    /// <inheritdoc cref="HaAgent.Core.Node.NodeView.LeaseTerms"/>
+    public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
+
+    /// <inheritdoc cref="HaAgent.Core.Node.NodeView.LeaseTiming"/>
+    public Timing LeaseTiming => LeaseTimes.FitTiming(Settings.Timing, LeaseTerms);
+
     /// <summary>
     /// Whether failsafe mode is in use. Either this node is a primary that the other members have acknowledged during a
     /// DCS outage, or this node has acknowledged such a primary.

@@ -96,7 +96,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     /// Takes over the deadline record of the previous agent of this data directory. Unless <c>haagent.guard</c> is off,
     /// also starts supervising a guard process.
     /// </summary>
-    /// <param name="ttl">Returns the current <c>ttl</c> setting.</param>
+    /// <param name="ttl">Returns for how long the DCS guarantees a lease with the current <c>ttl</c>.</param>
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
     public static LeaseGuard Open(AgentOptions options, Func<TimeSpan> ttl, TimeProvider clock, ILogger log)
     {

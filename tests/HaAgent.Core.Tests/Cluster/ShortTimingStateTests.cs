@@ -152,7 +152,7 @@ public class ShortTimingStateTests
             MemberRecordTask.BuildJson(
                 view with
                 {
-                    State = view.State.Apply(new TimingConfigured(client, view.At)),
+                    State = view.State.Apply(new TimingConfigured(client, LeaseTerms.Exact, view.At)),
                 },
                 identity
             );

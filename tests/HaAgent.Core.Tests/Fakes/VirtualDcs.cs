@@ -43,6 +43,12 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     /// <summary>When the lease of the leader key expires.</summary>
     public Instant LockExpiresAt => _leaderKey is { } key ? _leaseExpiries[key.Lease] : Instant.Zero;
 
+    /// <summary>Until when the DCS guarantees the lease of the leader key.</summary>
+    public Instant LockGuaranteedUntil { get; private set; }
+
+    /// <summary>How often the node has acquired or renewed the leader lock.</summary>
+    public int LockRequestCount { get; private set; }
+
     /// <summary>The TTL of the leader key's lease.</summary>
     public TimeSpan LockTtl { get; private set; }
 
@@ -52,7 +58,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     /// <summary>The member record that the node last wrote.</summary>
     public JsonObject? OwnMemberRecord { get; private set; }
 
-    public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+    public LeaseTerms LeaseTerms { get; set; } = LeaseTerms.Exact;
 
     public IReadOnlyList<string> Notices => [];
 
@@ -207,7 +213,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
             _ownLease = lease;
         }
 
-        _leaseExpiries[lease.Id] = time.Now + lease.Ttl;
+        _leaseExpiries[lease.Id] = time.Now + LeaseTerms.GetExpiry(lease.Ttl);
         return lease;
     }
 
@@ -216,7 +222,12 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
         var lease = Lease();
         _leaderKey = (self, lease.Id);
         LockTtl = lease.Ttl;
-        return new(LeaseOutcome.Held, time.Now, lease.Ttl, "") { LeaseId = LeaseId.FromNumber(lease.Id) };
+        LockGuaranteedUntil = time.Now + LeaseTerms.GetGuarantee(lease.Ttl);
+        LockRequestCount++;
+        return new(LeaseOutcome.Held, time.Now, LeaseTerms.GetGuarantee(lease.Ttl), "")
+        {
+            LeaseId = LeaseId.FromNumber(lease.Id),
+        };
     }
 
     private async Task<LeaseResult> SendLeaseRequestAsync(

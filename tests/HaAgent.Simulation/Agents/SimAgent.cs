@@ -28,6 +28,7 @@ internal sealed record SimAgentEnvironment
 
     /// <summary>The <c>etcd3</c> section of the configuration file.</summary>
     public required JsonObject Etcd { get; init; }
+    public required LeaseTerms LeaseTerms { get; init; }
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
@@ -258,7 +259,7 @@ internal sealed class SimAgent
         var current = settings.Current;
         var connection = new EtcdConnection(
             options,
-            new(current.Ttl, current.LoopWait, current.RetryTimeout),
+            new(_environment.LeaseTerms.GetExpiry(current.Ttl), current.LoopWait, current.RetryTimeout),
             _clock,
             random.ToRandom(),
             NullLogger.Instance,
@@ -267,6 +268,8 @@ internal sealed class SimAgent
         _dcs = new ObservedDcs(
             EtcdDcs.Start(options, connection, _clock, loggers.CreateLogger("HaAgent.Dcs")),
             _environment.Identity.Name,
+            _environment.LeaseTerms,
+            current.Ttl,
             _environment.OnWriteRefused
         );
         _loop = new HaLoop(

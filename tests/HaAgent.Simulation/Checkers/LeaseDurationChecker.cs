@@ -3,7 +3,7 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no agent relies on its lease for longer than etcd will keep the lease. Such a bug leads to two primaries
+/// Checks that no agent relies on its lease for longer than the DCS guarantees it. Such a bug leads to two primaries
 /// only after a second fault, so this check finds it sooner than the single-writer invariant S1 does.
 /// </summary>
 internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptions exemptions)
@@ -22,12 +22,15 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
         if (
             leaseId == 0
             || exemptions.IsLockUnreliable
-            || cluster.Etcd.GetRemainingLeaseTime(leaseId) is not { } actual
+            || cluster.Etcd.GetRemainingLeaseTime(leaseId) is not { } remaining
         )
         {
             return;
         }
 
+        // With Consul's leases, only the first half of a lease's lifetime is guaranteed.
+        var lifetime = TimeSpan.FromSeconds(cluster.Etcd.Keyspace.Leases.GetValueOrDefault(leaseId)?.Ttl ?? 0);
+        var actual = remaining - (lifetime - (lifetime / cluster.Plan.LeaseTerms.ExpiryFactor));
         CheckCount++;
         var assumed = node.Host.ToSimulationTime(TimeSpan.FromTicks(leaseEnd - node.Host.Boottime));
         if (assumed > actual + ClockDriftTolerance)
@@ -37,7 +40,7 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
                 string.Create(
                     System.Globalization.CultureInfo.InvariantCulture,
                     $"{node} relies on lease {leaseId:x} for {assumed.TotalSeconds:0.000} s, "
-                        + $"but etcd keeps it for only {actual.TotalSeconds:0.000} s"
+                        + $"but the DCS guarantees it for only {actual.TotalSeconds:0.000} s"
                 )
             );
         }

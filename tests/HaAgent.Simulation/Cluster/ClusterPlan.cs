@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Core.Cluster;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Cluster;
@@ -14,6 +15,9 @@ internal sealed record ClusterPlan
     /// <summary>The name of the slot that <see cref="HasLogicalSlot"/> configures.</summary>
     public const string LogicalSlot = "reports";
 
+    /// <summary>The histories from this seed on have <see cref="HasConsulLeases"/>.</summary>
+    public const ulong FirstConsulSeed = 1_000_000_001;
+
     public int ServerCount { get; init; } = 3;
     public int EtcdMemberCount { get; init; } = 3;
 
@@ -27,6 +31,14 @@ internal sealed record ClusterPlan
     /// If false, each database host also runs an etcd member, and only the remaining members get their own hosts.
     /// </summary>
     public bool HasDedicatedEtcdHosts { get; init; } = true;
+
+    /// <summary>
+    /// Gives leases the timing of Consul's sessions: a lease is guaranteed for half of <c>ttl</c>, and expires after
+    /// <c>ttl</c> but not before 20 seconds.
+    /// </summary>
+    public bool HasConsulLeases { get; init; }
+
+    public LeaseTerms LeaseTerms => HasConsulLeases ? new(2, TimeSpan.FromSeconds(10)) : LeaseTerms.Exact;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;
     public int RetryTimeout { get; init; } = 10;
@@ -84,7 +96,7 @@ internal sealed record ClusterPlan
     public bool HasEtcdAuthentication { get; init; }
 
     /// <summary>
-    /// <c>watchdog.safety_margin</c> in seconds, or -1 for half of <c>ttl</c>. Null if the hosts have no watchdog
+    /// <c>watchdog.safety_margin</c> in seconds, or -1 for half of the lease. Null if the hosts have no watchdog
     /// device.
     /// </summary>
     public int? WatchdogMargin { get; init; }
@@ -140,7 +152,8 @@ internal sealed record ClusterPlan
             MayRemoveData = true,
             PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
-            HasOldEtcd = random.NextBool(0.25),
+            HasOldEtcd = random.NextBool(0.25) && seed < FirstConsulSeed,
+            HasConsulLeases = seed >= FirstConsulSeed,
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
             HasScripts = random.NextBool(0.3),
@@ -215,7 +228,7 @@ internal sealed record ClusterPlan
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout ?? 300}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
-                + $"{(HasFastProfile ? ", fast profile" : "")}"
+                + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsulLeases ? ", Consul leases" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );
     }

@@ -52,6 +52,7 @@ internal sealed class SimNode
                 WalKey = $"key-{host}",
             },
             Etcd = BuildEtcdSection(cluster),
+            LeaseTerms = cluster.Plan.LeaseTerms,
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,
@@ -220,7 +221,9 @@ internal sealed class SimNode
         return new SimWatchdog(Host, GetMargin, ResetHost);
 
         TimeSpan GetMargin() =>
-            margin < 0 ? TimeSpan.FromSeconds(_cluster.Timing.Ttl) / 2 : TimeSpan.FromSeconds(margin);
+            margin < 0
+                ? _cluster.Plan.LeaseTerms.GetGuarantee(TimeSpan.FromSeconds(_cluster.Timing.Ttl)) / 2
+                : TimeSpan.FromSeconds(margin);
     }
 
     private void ResetHost()

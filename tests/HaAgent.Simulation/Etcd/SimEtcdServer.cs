@@ -201,6 +201,10 @@ internal sealed class SimEtcdServer
             case LeaseKeepAliveRequest renewal:
                 KeepAlives.Begin(call, renewal.ID);
                 break;
+            case LeaseTimeToLiveRequest query:
+                var seconds = (long)(_cluster.GetRemainingLeaseTime(query.ID)?.TotalSeconds ?? -1);
+                Respond(call, GrpcStatus.Ok, new LeaseTimeToLiveResponse { TTL = seconds }, BuildHeader(Revision));
+                break;
             case AuthenticateRequest login:
                 Propose(call, SimCommandKind.Authenticate, login);
                 break;

@@ -114,7 +114,7 @@ internal static class HaAgentMetrics
         metrics.WriteGauge(
             "haagent_renewal_margin_seconds",
             "Delay of a lease renewal after which the primary is fenced.",
-            MetricsWriter.Format(LeaseTimes.GetRenewalMargin(timing))
+            MetricsWriter.Format(LeaseTimes.GetRenewalMargin(status?.LeaseTiming ?? timing))
         );
         metrics.WriteLabeled(
             "haagent_timing_margin_warnings_total",
