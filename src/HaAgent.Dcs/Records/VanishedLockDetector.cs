@@ -2,7 +2,7 @@ using HaAgent.Core.Cluster;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Determines why the leader key disappeared, by comparing two successive states of a cluster's keys.</summary>
+/// <summary>Determines why the leader key disappeared, by comparing two successive states of a cluster.</summary>
 /// <remarks>
 /// Neither an etcd event nor the response to a Consul query names the cause of a deletion. But a member attaches its
 /// member key and the leader key to one lease. The end of that lease deletes both keys atomically, whereas a release

@@ -12,7 +12,7 @@ namespace HaAgent.Simulation.Agents;
 /// <param name="self">The name of the local member.</param>
 /// <param name="terms">
 /// The terms that the HA loop sees. The client requests a lease that lasts as long as these terms let it last, and the
-/// loop is told only the guaranteed part of that time.
+/// loop receives only the guaranteed part of that time.
 /// </param>
 /// <param name="initialTtl">The <c>ttl</c> setting until <see cref="Configure"/> is called.</param>
 /// <param name="onRefused">
@@ -141,14 +141,14 @@ internal sealed class ObservedDcs(
             onRefused(DcsKeys.Leader, false, call);
         }
 
+        if (terms == LeaseTerms.Exact)
+        {
+            return response;
+        }
+
         // An attempt may have requested its lease before or after a change of ttl.
         var limit = _ttl > ttlAtStart ? _ttl : ttlAtStart;
         var guarantee = response.GuaranteedFor / terms.ExpiryFactor;
-        return terms == LeaseTerms.Exact
-            ? response
-            : response with
-            {
-                GuaranteedFor = guarantee < limit ? guarantee : limit,
-            };
+        return response with { GuaranteedFor = guarantee < limit ? guarantee : limit };
     }
 }

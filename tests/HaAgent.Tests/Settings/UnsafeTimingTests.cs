@@ -15,10 +15,10 @@ namespace HaAgent.Tests.Settings;
 /// </summary>
 public sealed class UnsafeTimingTests : IDisposable
 {
-    /// <summary>Simulates a code change that allows the agent's timers to fire three seconds late.</summary>
+    /// <summary>Simulates a code change that allows the agent's timers to fire 1.5 seconds late.</summary>
     private static readonly SafetyConstants WithLateAlarms = SettingsSource.DefaultConstants with
     {
-        MaxTimerDelay = TimeSpan.FromSeconds(3),
+        MaxTimerDelay = TimeSpan.FromSeconds(1.5),
     };
 
     private readonly TempDirectory _directory = TempDirectory.Create("timing");

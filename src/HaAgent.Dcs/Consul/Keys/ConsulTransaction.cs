@@ -62,7 +62,7 @@ internal sealed class ConsulTransaction(string prefix)
     }
 
     /// <summary>Writes the key, and attaches it to a session.</summary>
-    /// <param name="holder">The session to which the key is attached now; none if the key is absent or unlocked.</param>
+    /// <param name="holder">The current session of the key; none if the key is absent or unlocked.</param>
     public ConsulTransaction Lock(string name, string value, LeaseId session, LeaseId holder)
     {
         if (!holder.IsNone && holder != session)
