@@ -62,12 +62,13 @@ nav:
       - Replication slots: replication-slots.md
       - Standby clusters: standby-clusters.md
       - Backups: backup.md
-      - Restore etcd or a node: restore.md
-      - etcd outages: etcd-outages.md
+      - Restore the DCS or a node: restore.md
+      - DCS outages: etcd-outages.md
   - Configure:
       - Configuration files: configuration-files.md
       - PostgreSQL parameters: postgresql-parameters.md
       - etcd: etcd.md
+      - Consul: consul.md
       - Security: security.md
       - Callbacks and custom methods: scripts.md
   - Reference:

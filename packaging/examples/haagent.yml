@@ -13,6 +13,12 @@ restapi:
 etcd3:
   hosts: [10.0.0.1:2379, 10.0.0.2:2379, 10.0.0.3:2379]
 
+# To use Consul, replace the etcd3 section with this one.
+#consul:
+#  host: 127.0.0.1:8500
+#  token_file: /etc/haagent/consul-token
+#  register_service: true    # primary.SCOPE.service.consul resolves to the primary
+
 bootstrap:
   dcs:                        # used only at bootstrap; change it later with haagentctl edit-config
     ttl: 30

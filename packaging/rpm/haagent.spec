@@ -16,9 +16,9 @@ Requires: grep
 
 %description
 One agent runs next to each PostgreSQL server, and the agents elect a leader
-through etcd. When the primary is lost, they promote a replica. HaAgent reads
-Patroni's configuration file, uses the same keys in etcd and serves the same
-REST API, so both can share a cluster.
+through etcd or Consul. When the primary is lost, they promote a replica.
+HaAgent reads Patroni's configuration file, uses the same keys and serves the
+same REST API, so both can share a cluster.
 
 %install
 cp -a @ROOT@/. %{buildroot}
