@@ -16,6 +16,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest;
 using HaAgent.Rest.PeerClient;
+using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
 using HaAgent.Runtime;
 using HaAgent.Scripts;
@@ -59,6 +60,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     // The adapters through which the HA loop observes and acts.
     private readonly LocalPostgresServer _postgres;
     private readonly IAgentDcs _dcs;
+    private readonly IServiceRegistry? _serviceRegistry;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly AlarmThread _alarms = new();
@@ -131,6 +133,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _guard = LeaseGuard.Open(options, GetLeaseGuarantee, Clock, log.CreateLogger("HaAgent.Guard"));
         _dcs = StartDcsClient();
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
+        _serviceRegistry = _dcs.StartServiceRegistry(() =>
+            ServiceDescriber.Describe(_publishedStatus.Latest, _identity, Instant.Now(Clock))
+        );
 
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
@@ -236,6 +241,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers.ApplyOptions(reloaded.Ctl);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
+        if (_publishedStatus.Latest is not null)
+        {
+            _serviceRegistry?.Refresh();
+        }
     }
 
     void ISettingsListener.OnReloadFinished() => Status.OnReloadFinished();
@@ -275,6 +284,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         // The REST API closes first, because its requests use the DCS client and PostgreSQL.
         await _rest.DisposeAsync();
         _alarms.Dispose();
+        await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dcs.DisposeAsync();
         await _postgres.DisposeAsync();
         _postmasterOutput.Dispose();
@@ -384,6 +394,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     private void OnPublished(NodeStatus status)
     {
+        _serviceRegistry?.Refresh();
         if (status.State == PostgresState.Running)
         {
             _settings.SaveIfChanged();

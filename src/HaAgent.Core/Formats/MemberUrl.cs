@@ -43,6 +43,18 @@ public static class MemberUrl
         }
     }
 
+    /// <summary>Returns the host, without brackets, and the port of a URL; null if the URL has no valid host.</summary>
+    public static (string Host, int Port)? GetAddress(string? url, int defaultPort)
+    {
+        if (url?.Split("://", 2) is not [_, var rest])
+        {
+            return null;
+        }
+
+        var authority = rest.Split('/', '?')[0].Split('@')[^1];
+        return ValueParsers.ParseHostAndPort(authority, defaultPort) is { Host.Length: > 0 } address ? address : null;
+    }
+
     /// <summary>
     /// Returns the URL with its IPv6 host, if any, in brackets. Patroni publishes the address as configured, so URLs
     /// such as <c>http://::1:8008/patroni</c> occur.

@@ -28,7 +28,7 @@ internal sealed class HousekeepingRunner(
     /// <summary>The backoff for a failed task, which would otherwise be due again immediately.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The backoff after a failure that may be permanent, such as a missing etcd permission.</summary>
+    /// <summary>The backoff after a failure that may be permanent, such as a missing DCS permission.</summary>
     private static readonly TimeSpan LongRetryDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>

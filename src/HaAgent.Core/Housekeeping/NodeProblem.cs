@@ -32,7 +32,7 @@ internal static class NodeProblem
 
     /// <summary>
     /// Returns the warning about the renewal margin, but only while short timing is in force. With a longer <c>ttl</c>,
-    /// a restart of etcd should not cause an alert, so the warning is only logged.
+    /// a restart of the DCS should not cause an alert, so the warning is only logged.
     /// </summary>
     private static string? FindMarginProblem(NodeView view) =>
         view.State.Dcs.ShortTiming.IsActive ? view.State.Housekeeping.MarginProblem : null;

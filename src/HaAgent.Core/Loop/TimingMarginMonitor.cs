@@ -82,7 +82,7 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
                 view,
                 nameof(renewal),
                 $"the DCS took {Format(renewal)} to renew the lease",
-                "check the disks, the network and the elections of etcd"
+                "check the disks, the network and the elections of the DCS"
             );
         }
         else if (view.At >= _problemEndsAt)

@@ -10,19 +10,6 @@ internal sealed record MemberAddress(string Host, int Port)
     private const int DefaultPort = 5432;
 
     /// <summary>Returns the member's address, or null if its <c>conn_url</c> is missing or invalid.</summary>
-    public static MemberAddress? From(Member member)
-    {
-        var url = member.ConnUrl ?? "";
-        var schemeEnd = url.IndexOf("://", StringComparison.Ordinal);
-        if (schemeEnd < 0)
-        {
-            return null;
-        }
-
-        var authority = url[(schemeEnd + "://".Length)..].Split('/', '?')[0];
-        authority = authority[(authority.LastIndexOf('@') + 1)..];
-        return ValueParsers.ParseHostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0
-            ? new MemberAddress(host, port)
-            : null;
-    }
+    public static MemberAddress? From(Member member) =>
+        MemberUrl.GetAddress(member.ConnUrl, DefaultPort) is var (host, port) ? new MemberAddress(host, port) : null;
 }

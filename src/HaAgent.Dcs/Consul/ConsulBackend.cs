@@ -1,7 +1,7 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Consul.Validation;
 using HaAgent.Dcs.Contracts;
 using Microsoft.Extensions.Logging;
 
@@ -21,8 +21,6 @@ internal sealed class ConsulBackend(ConsulOptions options) : IDcsBackend
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new ConsulOperatorDcs(options, clock);
 
-    public Task<ImmutableArray<ConfigurationException>> CheckHandshakeAsync(
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    ) => Task.FromResult(ImmutableArray<ConfigurationException>.Empty);
+    public Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
+        ConsulServerCheck.RunAsync(options, clock, cancellationToken);
 }

@@ -6,6 +6,7 @@ using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Locking;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Consul.Services;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
 using Microsoft.Extensions.Logging;
@@ -92,6 +93,9 @@ internal sealed class ConsulDcs : IAgentDcs
         );
         return result.HasFailed ? $"consul: the cluster's keys are not accessible: {LastFailure}" : null;
     }
+
+    public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) =>
+        new ServiceRegistrar(_connection.Client, describe, _connection.Clock, _connection.Log);
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken)
     {

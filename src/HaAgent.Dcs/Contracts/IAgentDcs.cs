@@ -35,6 +35,13 @@ public interface IAgentDcs : IDcs, INameConflictDcs
     /// <returns>The error message, or null if the client has that access.</returns>
     Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken);
 
+    /// <summary>Starts to publish this member in the service discovery of the DCS.</summary>
+    /// <param name="describe">
+    /// Returns the member's current state, or null if clients must not find the member. It is called on any thread.
+    /// </param>
+    /// <returns>Null if the DCS has no service discovery. The caller disposes the result before this object.</returns>
+    IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe);
+
     /// <summary>Applies those settings of a reloaded configuration that can change at run time.</summary>
     /// <param name="reloaded">It is ignored if it is another kind of DCS, because that requires a restart.</param>
     Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken);

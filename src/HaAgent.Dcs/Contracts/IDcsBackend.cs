@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -21,16 +20,6 @@ public interface IDcsBackend
     /// <summary>Creates a connection for <c>haagentctl</c>. It has no lease and does no background work.</summary>
     IOperatorDcs OpenForOperator(TimeProvider clock);
 
-    /// <summary>
-    /// Checks the protocol and the TLS settings against the running servers, for <c>--validate-config</c>. Changes
-    /// nothing.
-    /// </summary>
-    /// <returns>
-    /// One error for each server that accepts a TCP connection, but fails the handshake. A server that is unreachable
-    /// proves nothing about the settings, and gives no error.
-    /// </returns>
-    Task<ImmutableArray<ConfigurationException>> CheckHandshakeAsync(
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    );
+    /// <summary>Checks the settings against the servers, for <c>--validate-config</c>. Changes nothing.</summary>
+    Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken);
 }

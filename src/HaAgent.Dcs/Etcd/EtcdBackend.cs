@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
@@ -21,8 +20,6 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new EtcdOperatorDcs(options, clock);
 
-    public Task<ImmutableArray<ConfigurationException>> CheckHandshakeAsync(
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    ) => EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken);
+    public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
+        new(await EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken));
 }

@@ -348,6 +348,8 @@ public sealed class EtcdDcs : IAgentDcs
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
         _watch.ChangeTiming(new CacheTiming(ttl, loopWait, retryTimeout));
 
+    public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
+
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken) =>
         reloaded is EtcdBackend etcd ? ReloadCredentialsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;
 

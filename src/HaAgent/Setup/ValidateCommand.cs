@@ -21,13 +21,21 @@ internal static class ValidateCommand
             CancellationToken.None
         );
         var dryRun = await StartupDryRun.RunAsync(local, errors, arguments.IgnoreListenPort, CancellationToken.None);
+        var warnings = dryRun.Warnings;
         if (dryRun.Dcs is { } dcs)
         {
-            var failures = await dcs.CheckHandshakeAsync(BoottimeTimeProvider.Instance, CancellationToken.None);
-            errors = errors.AddRange(failures.Select(failure => failure.Message));
+            var check = await RunningDcsCheck.RunAsync(
+                dcs,
+                local,
+                BoottimeTimeProvider.Instance,
+                CancellationToken.None
+            );
+            var newErrors = check.Errors.Where(error => !ConfigurationValidator.IsReported(errors, error)).ToList();
+            errors = errors.AddRange(newErrors.Select(error => error.Message));
+            warnings = warnings.AddRange(check.Warnings.Select(warning => "warning: " + warning));
         }
 
-        foreach (var text in errors.Concat(dryRun.Problems).Concat(dryRun.Warnings))
+        foreach (var text in errors.Concat(dryRun.Problems).Concat(warnings))
         {
             await Console.Error.WriteLineAsync(text);
         }

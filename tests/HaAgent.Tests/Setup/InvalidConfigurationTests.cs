@@ -20,6 +20,7 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("postgresql: {parameters: {shared_preload_libraries: [a, b]}}")]
     [InlineData("postgresql: {authentication: {replication: {network: 10.0.0.0/8, sslcompression: 1}}}")]
     [InlineData("etcd3: {scope: demo, ttl: 30, retry_timeout: 10, cacert: '', verify: false}")]
+    [InlineData("{etcd3: null, consul: {url: 'http://127.0.0.1:1', checks: [], service_tags: [], verify: false}}")]
     [InlineData("{ttl: 30, tags: {nofailover: 'false', rack: {row: 1}}, ctl: {insecure: 'yes'}}")]
     public async Task Accepts_WhatPatroniAccepts(string patch)
     {
@@ -85,6 +86,34 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("postgresql: {authentication: {superuser: {sslmode: disable, channel_binding: require}}}", "binding")]
     public Task Refuses_WhenASecuritySettingWouldBeIgnored(string patch, string setting) =>
         AssertRefusedAsync(patch, setting);
+
+    [Theory]
+    [InlineData("'http://127.0.0.1:8500?token=hunter2'", "consul")]
+    [InlineData("{url: 'http://127.0.0.1:8500?token=hunter2'}", "consul.url")]
+    [InlineData("{url: 'unix:///run/consul.sock'}", "consul.url")]
+    [InlineData("{url: 'http://127.0.0.1', scheme: https}", "consul.scheme")]
+    [InlineData("{host: '127.0.0.1 token:hunter2'}", "consul.host")]
+    [InlineData("{host: 'http://127.0.0.1:8500'}", "consul.host")]
+    [InlineData("{port: 0}", "consul.port")]
+    [InlineData("{scheme: htps}", "consul.scheme")]
+    [InlineData("{protocol: https}", "consul.protocol")]
+    [InlineData("{cacert: /ca.crt}", "consul.cacert")]
+    [InlineData("{scheme: https, cacert: /nowhere.crt}", "consul.cacert")]
+    [InlineData("{scheme: https, key: /a.key}", "consul.key")]
+    [InlineData("{verify: flase}", "consul.verify")]
+    [InlineData("{token: [hunter2]}", "consul.token")]
+    [InlineData("{token: 'SecretID: hunter2'}", "consul.token")]
+    [InlineData("{'token:hunter2': '', dc: a}", "consul.token")]
+    [InlineData("{acl_token: hunter2}", "consul.acl_token")]
+    [InlineData("{token_file: /nowhere}", "consul.token_file")]
+    [InlineData("{dc: 'a&b'}", "consul.dc")]
+    [InlineData("{consistency: strong}", "consul.consistency")]
+    [InlineData("{register_service: ture}", "consul.register_service")]
+    [InlineData("{register_service: true, service_tags: [Primary]}", "consul.service_tags")]
+    [InlineData("{register_service: true, service_check_interval: 5}", "consul.service_check_interval")]
+    [InlineData("{register_service: true, service_check_interval: 0s}", "consul.service_check_interval")]
+    public Task RefusesInvalidConsulSection(string section, string setting) =>
+        AssertRefusedAsync($"{{etcd3: null, consul: {section}}}", setting);
 
     [Theory]
     [InlineData("PATRONI_RESTAPI_ALLOWLIST", "[10.0.0.1, 10.0.0.2")]

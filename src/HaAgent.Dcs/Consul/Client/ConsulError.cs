@@ -161,7 +161,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
 
     public override string ToString() => Message;
 
-    private static ConsulError Denied(string permission) =>
+    public static ConsulError Denied(string permission) =>
         new(
             ConsulErrorKind.Denied,
             $"permission denied; set consul.token to an ACL token whose policy grants {permission}, and reload"

@@ -11,5 +11,5 @@ internal sealed record ConsulRequest(HttpMethod Method, string Path, string? Jso
     public HttpStatusCode? ExpectedStatus { get; init; }
 
     /// <summary>Whether the request concerns the Consul agent's own datacenter, whatever <c>consul.dc</c> is.</summary>
-    public bool IsLocal => Path.Split('/')[0] is "agent" or "catalog";
+    public bool IsLocal => Path.Split('/')[0] is "agent" or "catalog" or "health";
 }

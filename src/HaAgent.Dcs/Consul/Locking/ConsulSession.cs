@@ -158,6 +158,9 @@ internal sealed class ConsulSession(ConsulConnection connection)
             ? GoDuration.Parse(range.Split('=')[0])
             : null;
 
+    /// <summary>Returns the terms that result from the servers' minimum TTL.</summary>
+    public static LeaseTerms GetTerms(TimeSpan minimum) => new(ExpiryFactor, minimum > MinTtl ? minimum : MinTtl);
+
     private static ConsulRequest CreateRequest(ConsulOptions options, TimeSpan ttl)
     {
         var body = new NewSessionJson(
@@ -169,7 +172,7 @@ internal sealed class ConsulSession(ConsulConnection connection)
 
     private void RaiseMinimumTtl(TimeSpan minimum)
     {
-        _terms = new LeaseTerms(ExpiryFactor, minimum);
+        _terms = GetTerms(minimum);
         var notice = string.Create(
             CultureInfo.InvariantCulture,
             $"Consul accepts no session TTL below {minimum.TotalSeconds:0.###} s, so the failover after a lost host takes at least {minimum.TotalSeconds * ExpiryFactor:0.###} s whatever ttl is; to shorten it, set session_ttl_min to \"5s\" on the Consul servers and restart the agents"

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Net.Security;
 using System.Reflection;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
@@ -121,6 +122,7 @@ internal sealed class SettingProbe : IDisposable
         value switch
         {
             null or "" => [],
+            SslClientAuthenticationOptions tls => [$"{path}.Verify={tls.RemoteCertificateValidationCallback is null}"],
             string or Enum => [$"{path}={value}"],
             IEnumerable items and not JsonValue => items.Cast<object>().SelectMany(item => Flatten(path, item)),
             _ when value.GetType().Namespace!.StartsWith("HaAgent.", StringComparison.Ordinal) => value

@@ -16,7 +16,9 @@ public sealed partial class SettingsReferenceTests : IDisposable
         "src/HaAgent.Configuration/Options",
         "src/HaAgent.Configuration/Validation",
         "src/HaAgent.Core/Settings",
+        "src/HaAgent.Dcs/Consul/Options",
         "src/HaAgent.Dcs/Etcd/Options",
+        "src/HaAgent.Dcs/Settings",
         "src/HaAgent.Postgres/Settings",
     ];
 

@@ -1,0 +1,190 @@
+using System.Threading.Channels;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Contracts;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Consul.Services;
+
+/// <summary>
+/// Implements <c>consul.register_service</c>. A background task updates the service at each change of the member's
+/// state, and verifies it periodically. The HA loop never waits for that task.
+/// </summary>
+internal sealed class ServiceRegistrar : IServiceRegistry
+{
+    private static readonly TimeSpan VerifyInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Channel<bool> _refreshes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
+
+    private readonly CancellationTokenSource _abort;
+    private readonly ConsulClient _client;
+    private readonly ServiceApi _api;
+    private readonly Func<ServiceInstance?> _describe;
+    private readonly TimeProvider _clock;
+    private readonly ILogger _log;
+    private readonly Task _worker;
+
+    // Only the background task changes these fields.
+    private Goal _goal = Goal.Disabled;
+    private ServiceUpdater? _updater;
+    private Instant _dueAt;
+    private string? _reportedFailure;
+    private bool _hasReportedCatalog;
+
+    /// <param name="client">Supplies the current settings. The caller disposes it after this object.</param>
+    /// <param name="describe">
+    /// Returns the member's state at the time of the call, or null if clients must not find the member.
+    /// </param>
+    public ServiceRegistrar(ConsulClient client, Func<ServiceInstance?> describe, TimeProvider clock, ILogger log)
+    {
+        (_client, _describe, _clock, _log) = (client, describe, clock, log);
+        _api = new ServiceApi(client);
+        _abort = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
+        _worker = Task.Run(RunAsync);
+    }
+
+    private Instant Now => Instant.Now(_clock);
+
+    public void Refresh()
+    {
+        // Most clusters register no service, and their HA loop should not wake another thread in each iteration.
+        if (_client.Options.Service is not null || Volatile.Read(ref _updater) is not null)
+        {
+            _refreshes.Writer.TryWrite(item: true);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _refreshes.Writer.TryComplete();
+        _abort.CancelAfter(ShutdownTimeout);
+        await _worker;
+        _abort.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            while (await WaitAsync())
+            {
+                await UpdateGuardedAsync();
+            }
+
+            if (_updater is not null)
+            {
+                AdoptCurrentGoal();
+                Report(await _updater.ApplyAsync(_abort.Token));
+            }
+        }
+        catch (OperationCanceledException) when (_abort.IsCancellationRequested)
+        {
+            // The agent exits. The service's check fails once the REST API has closed.
+        }
+    }
+
+    /// <summary>Waits for a refresh, or until the next update is due. Returns false once disposal has begun.</summary>
+    private async Task<bool> WaitAsync()
+    {
+        var now = Now;
+        var delay = _updater is null ? Timeout.InfiniteTimeSpan : Instant.Max(_dueAt, now) - now;
+        using var due = new CancellationTokenSource(delay, _clock);
+        try
+        {
+            return await _refreshes.Reader.WaitToReadAsync(due.Token) && _refreshes.Reader.TryRead(out _);
+        }
+        catch (OperationCanceledException)
+        {
+            return !_refreshes.Reader.Completion.IsCompleted;
+        }
+    }
+
+    private async Task UpdateGuardedAsync()
+    {
+        try
+        {
+            await UpdateIfDueAsync();
+        }
+#pragma warning disable CA1031 // The exception is logged. A bug here must not leave the DNS records frozen.
+        catch (Exception e) when (!_abort.IsCancellationRequested)
+#pragma warning restore CA1031
+        {
+            ServiceLog.UpdateCrashed(_log, e);
+            _dueAt = Now + VerifyInterval;
+        }
+    }
+
+    private async Task UpdateIfDueAsync()
+    {
+        AdoptCurrentGoal();
+        if (_updater is null || Now < _dueAt)
+        {
+            return;
+        }
+
+        var hasSucceeded = await _updater.UpdateAsync(() => ReadGoal().Goal == _goal, _abort.Token);
+        Report(hasSucceeded);
+        _dueAt = Now + (hasSucceeded && _updater.IsSettled ? VerifyInterval : RetryInterval);
+        if (_updater.IsMissingFromCatalog && !_hasReportedCatalog)
+        {
+            _hasReportedCatalog = true;
+            ServiceLog.NotInCatalog(_log, ServiceDefinition.GetId(_client.Options));
+        }
+
+        if (hasSucceeded && _goal == Goal.Disabled)
+        {
+            _updater = null;
+        }
+    }
+
+    private void AdoptCurrentGoal()
+    {
+        var (goal, service) = ReadGoal();
+        if (goal != _goal)
+        {
+            (_goal, _dueAt) = (goal, Now);
+            _updater = new ServiceUpdater(_api, _client.Options, service, _log);
+        }
+    }
+
+    private (Goal Goal, ServiceDefinition? Service) ReadGoal()
+    {
+        var options = _client.Options;
+        if (options.Service is null)
+        {
+            return (Goal.Disabled, null);
+        }
+
+        var (id, name) = (ServiceDefinition.GetId(options), ServiceDefinition.GetName(options.Scope));
+        var service = _describe() is { } instance ? new ServiceDefinition(id, name, instance, options.Service) : null;
+        return (new Goal(IsEnabled: true, service?.ToJson(enableTagOverride: false), options.Token), service);
+    }
+
+    private void Report(bool hasSucceeded)
+    {
+        var id = ServiceDefinition.GetId(_client.Options);
+        if (!hasSucceeded)
+        {
+            var level = _api.LastFailure == _reportedFailure ? LogLevel.Debug : LogLevel.Warning;
+            ServiceLog.UpdateFailed(_log, level, id, _api.LastFailure);
+        }
+        else if (_reportedFailure is not null)
+        {
+            ServiceLog.Recovered(_log, id);
+        }
+
+        _reportedFailure = hasSucceeded ? null : _api.LastFailure;
+    }
+
+    /// <summary>Everything whose change requires a new registration.</summary>
+    /// <param name="Token">The Consul agent updates the catalog with the token of the last registration.</param>
+    private sealed record Goal(bool IsEnabled, string? Json, ConsulToken? Token)
+    {
+        public static readonly Goal Disabled = new(IsEnabled: false, Json: null, Token: null);
+    }
+}

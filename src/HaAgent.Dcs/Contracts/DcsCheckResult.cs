@@ -1,0 +1,16 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Dcs.Contracts;
+
+/// <summary>What <c>--validate-config</c> has learned from the running DCS.</summary>
+/// <param name="Errors">The settings with which an agent could not work.</param>
+public sealed record DcsCheckResult(ImmutableArray<ConfigurationException> Errors)
+{
+    /// <summary>Messages about limitations that do not prevent a start.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>The terms on which the servers grant leases; null if they were not determined.</summary>
+    public LeaseTerms? LeaseTerms { get; init; }
+}

@@ -1,0 +1,40 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Status;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.Status;
+
+/// <summary>Derives this member's entry in the service discovery from the same rules as the health checks.</summary>
+internal static class ServiceDescriber
+{
+    private const int DefaultPostgresPort = 5432;
+
+    /// <summary>Returns the entry, or null if PostgreSQL is not running in a role that clients can use.</summary>
+    public static ServiceInstance? Describe(NodeStatus? status, NodeIdentity identity, Instant now)
+    {
+        if (
+            status
+                is not {
+                    State: PostgresState.Running,
+                    Role: PostgresRole.Primary or PostgresRole.Replica or PostgresRole.StandbyLeader,
+                }
+            || MemberUrl.GetAddress(identity.ConnUrl, DefaultPostgresPort) is not var (host, port)
+            || !Uri.TryCreate(
+                MemberUrl.BracketIpv6Host(status.Settings.ApiUrl ?? identity.ApiUrl),
+                UriKind.Absolute,
+                out var apiUrl
+            )
+        )
+        {
+            return null;
+        }
+
+        var path = "/" + WireFormat.RoleText(status.Role).Replace('_', '-');
+        var node = new ReportedNodeState(status, status.GetRecentCluster(now), isStale: status.IsStale(now));
+        var isHealthy = HealthRules.GetStatusCode(node, now, RequestTarget.Parse(path)) == 200;
+        return new ServiceInstance(status.Role, host, port, new Uri(apiUrl, path), isHealthy, status.Settings.Ttl);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Deployment;
+
+/// <summary>Runs a cluster on Consul with the ACL policy and the service registration of docs/consul.md.</summary>
+public class ConsulDeploymentTests : ClusterTestBase
+{
+    private ConsulServer Agent => Cluster.Consul.Members[0];
+
+    /// <remarks>The checks never run, so the agents alone must keep the DNS records correct.</remarks>
+    [Fact]
+    public async Task DnsFollowsSwitchoverFencingAndShutdown_WithTheDocumentedPolicy()
+    {
+        await using var consul = await ConsulServers.StartAsync(new ConsulSetup { UseAcls = true });
+        await consul.AllowDnsAsync();
+        var token = await consul.CreateTokenAsync(ReadDocumentedPolicy());
+        var first = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                SharedDcs = consul,
+                LocalOverrides = BuildSection(token),
+            }
+        );
+        var second = Cluster.Nodes.Single(node => node != first);
+        await WaitForDnsAsync("primary", first);
+        await WaitForDnsAsync("replica", second);
+        await AssertValidationUsesStoredTtlAsync(first);
+
+        // The switchover proves that the agents, and the services that they registered, use the reloaded token.
+        var nextToken = await consul.CreateTokenAsync(ReadDocumentedPolicy());
+        await ReloadAllAsync(nextToken);
+        await consul.RevokeTokenAsync(token);
+        string[] switchover = ["-d", $"consul://{Agent.Endpoint}", "switchover", "--candidate", second.Name, "--force"];
+        (await Cluster.Ctl.RunAsync(switchover)).EnsureSuccess();
+        await WaitForDnsAsync("primary", second);
+        await WaitForDnsAsync("replica", first);
+
+        Assert.Equal(0, await first.StopAsync(LongTimeout));
+        Assert.Empty(await Agent.ResolvePortsAsync("replica.batman.service.consul"));
+
+        // Without access to the keys, the primary is fenced. It can still update its service.
+        await ReplacePolicyAsync(nextToken, """service "batman" { policy = "write" }""");
+        await WaitForDnsAsync("primary");
+        await Eventually.HoldsAsync("the primary is fenced", LongTimeout, async () => !await second.IsWritableAsync());
+
+        await AssertNoSplitBrainAsync();
+        var log = string.Join('\n', Cluster.Nodes.SelectMany(node => node.ReadAgentLog()));
+        Assert.DoesNotMatch($"{token.Secret}|{nextToken.Secret}|catalog does not list", log);
+    }
+
+    private static string ReadDocumentedPolicy()
+    {
+        var page = File.ReadAllText(Path.Join(Checkout.RootDirectory, "docs/consul.md"));
+        return page.Split("```hcl\n").Select(block => block.Split("```")[0]).Skip(1).Single(IsPolicy);
+
+        static bool IsPolicy(string block) => block.Contains("key_prefix", StringComparison.Ordinal);
+    }
+
+    private static JsonObject BuildSection(ConsulTestToken token) =>
+        new()
+        {
+            ["consul"] = new JsonObject
+            {
+                ["token"] = token.Secret,
+                ["register_service"] = true,
+                ["service_check_interval"] = "99999h",
+            },
+        };
+
+    private async Task AssertValidationUsesStoredTtlAsync(TestNode node)
+    {
+        string[] arguments = ["--validate-config", "-i", node.ConfigurationFile];
+        var before = await CommandRunner.RunAsync(AgentBinaries.Agent, arguments, LongTimeout);
+        Assert.DoesNotContain("consul", before.Err, StringComparison.OrdinalIgnoreCase);
+
+        (await Cluster.Ctl.RunAsync(["edit-config", "--force", "-s", "ttl=18"])).EnsureSuccess();
+        var after = await CommandRunner.RunAsync(AgentBinaries.Agent, arguments, LongTimeout);
+        Assert.Matches("warning: ttl = '18': .* is 10 s, .* only after 20 s", after.Err);
+    }
+
+    private async Task ReloadAllAsync(ConsulTestToken token)
+    {
+        foreach (var node in Cluster.Nodes)
+        {
+            node.WriteConfiguration(node.Configuration with { LocalOverrides = BuildSection(token) });
+        }
+
+        (await Cluster.Ctl.RunAsync(["reload", "--force", Cluster.Scope])).EnsureSuccess();
+        await Eventually.HoldsAsync("all agents use the new token", LongTimeout, () =>
+            Cluster.Nodes.All(node =>
+                node.ReadAgentLog().Any(line => line.Contains("now uses the ACL token", StringComparison.Ordinal))
+            )
+        );
+    }
+
+    private async Task ReplacePolicyAsync(ConsulTestToken token, string rules)
+    {
+        var link = (await Agent.Api.GetAsync($"acl/token/{token.AccessorId}"))!["Policies"]![0]!;
+        var policy = new JsonObject { ["Name"] = (string?)link["Name"], ["Rules"] = rules };
+        await Agent.Api.PutAsync($"acl/policy/{(string?)link["ID"]}", policy.ToJsonString());
+    }
+
+    private Task<TimeSpan> WaitForDnsAsync(string tag, params TestNode[] nodes) =>
+        Eventually.HoldsAsync(
+            $"{tag} resolves to [{string.Join(", ", nodes.Select(n => n.Name))}]",
+            LongTimeout,
+            async () =>
+                (await Agent.ResolvePortsAsync($"{tag}.batman.service.consul")).SequenceEqual(
+                    nodes.Select(node => node.Configuration.PostgresPort)
+                )
+        );
+}
