@@ -49,7 +49,7 @@ public class ConsulClientFaultTests : ConsulFaultTestBase
     {
         GetClient(leader).Freeze();
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "is unavailable: no response within");
+        await WaitForLogLineAsync(leader, "the Consul agent does not respond, so it is frozen");
         GetClient(leader).Thaw();
     }
 

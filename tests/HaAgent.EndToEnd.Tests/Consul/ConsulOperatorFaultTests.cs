@@ -58,7 +58,7 @@ public class ConsulOperatorFaultTests : ConsulFaultTestBase
         await WaitForLogLineAsync(leader, "set consul.token to a valid token");
         await ConfigureNewTokenAsync(leader);
         leader.Agent.Send(Signal.Hangup);
-        await WaitForLogLineAsync(leader, "Consul is available again");
+        await WaitForLogLineAsync(leader, "Consul created session");
     }
 
     private async Task DestroySessionAsync(TestNode leader)

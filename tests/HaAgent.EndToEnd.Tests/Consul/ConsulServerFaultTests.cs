@@ -42,8 +42,8 @@ public class ConsulServerFaultTests : ConsulFaultTestBase
     {
         await Network.IsolateAsync(leader.Name);
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, $"Consul at {Cluster.Consul.Clients[leader.Name].ClientUrl} is unavailable");
-        await WaitForLogLineAsync(leader, "demoted self because DCS is not accessible");
+        await WaitForLogLineAsync(leader, "it reaches no working Consul server");
+        await WaitForLogLineAsync(leader, "the lease could not be renewed in time");
         await Network.ReconnectAsync(leader.Name);
     }
 }
