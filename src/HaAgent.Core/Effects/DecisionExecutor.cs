@@ -178,15 +178,22 @@ internal sealed class DecisionExecutor(
         }
 
         loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
-        loop.Background.Track(FenceAsync(view, fence.Deadline, mayKeepLease));
+        loop.Background.Track(FenceAsync(view, fence, mayKeepLease));
     }
 
-    private async Task FenceAsync(NodeView view, Instant deadline, bool mayKeepLease)
+    private async Task FenceAsync(NodeView view, Decision.Fence fence, bool mayKeepLease)
     {
         // The lock is released only after fencing, so do not wait long for a checkpoint on a faulty disk.
         TimeSpan? checkpointTimeout = view.State.WriteHealth.HasFault ? FaultyCheckpointTimeout : null;
-        await fenceEscalation.RunAsync(deadline, CancellationToken.None, checkpointTimeout);
-        loop.Node.ApplyAndWake(new FenceEnded(view.IsDcsUnavailable(), mayKeepLease, Instant.Now(loop.Clock)));
+        await fenceEscalation.RunAsync(fence.Deadline, CancellationToken.None, checkpointTimeout);
+        loop.Node.ApplyAndWake(new FenceEnded(IsCausedByDcsOutage(view, fence), mayKeepLease, Instant.Now(loop.Clock)));
+    }
+
+    private static bool IsCausedByDcsOutage(NodeView view, Decision.Fence fence)
+    {
+        // If the DCS guarantees less than ttl, the fence can be due before a read of the DCS has timed out.
+        var hasShortGuarantee = view.LeaseTerms.GetGuarantee(view.Settings.Ttl) < view.Settings.Ttl;
+        return view.IsDcsUnavailable() || (hasShortGuarantee && fence.Reason.Id == ReasonId.LeaseAboutToExpire);
     }
 
     private void Exit(NodeView view, Decision.Exit exit)

@@ -64,6 +64,17 @@ public class ShortGuaranteeTests
     }
 
     [Fact]
+    public void RestartsReadOnly_WhenFencedBeforeReadHasTimedOut()
+    {
+        using var node = Start("""{"ttl":20,"loop_wait":2,"retry_timeout":9}""");
+        node.Dcs.NetworkState = NetworkState.ResponsesAreLost;
+        node.Time.RunUntil(() => node.Server.StoppedAt is not null, Seconds(10));
+        node.Dcs.NetworkState = NetworkState.CutOff;
+        node.Time.Run(TimeSpan.FromMinutes(1));
+        Assert.Contains(node.Log.Lines, line => line.Contains("demoted self because DCS", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void FencesWithinGuarantee_WhenResponseForShorterLeaseIsLost()
     {
         using var node = Start("""{"ttl":60}""");

@@ -34,6 +34,7 @@ public class ConsulServerFaultTests : ConsulFaultTestBase
             (await Cluster.GetWritableNodesAsync()).Count == 0
         );
         await WaitForLogLineAsync(leader, "lost their quorum");
+        await WaitForLogLineAsync(leader, "demoted self because DCS is not accessible");
         Cluster.Dcs.StartAll();
         await WaitForLogLineAsync(leader, "Consul is available again");
     }
