@@ -108,6 +108,9 @@ public sealed class ConsulServer : DcsServer
         {
             configuration["server"] = true;
             configuration["bootstrap_expect"] = _setup.Servers;
+
+            // Otherwise a failed server is removed, and has no vote for some time after it is healthy again.
+            configuration["autopilot"] = new JsonObject { ["cleanup_dead_servers"] = false };
         }
 
         if (_setup.MinimumSessionTtl is { } minimum)
