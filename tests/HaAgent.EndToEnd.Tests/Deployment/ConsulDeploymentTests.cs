@@ -46,7 +46,10 @@ public class ConsulDeploymentTests : ClusterTestBase
         Assert.Empty(await Agent.ResolvePortsAsync("replica.batman.service.consul"));
 
         // Without access to the keys, the primary is fenced. It can still update its service.
-        await ReplacePolicyAsync(nextToken, """service "batman" { policy = "write" }""");
+        await ReplacePolicyAsync(
+            nextToken,
+            """service "batman" { policy = "write" } node_prefix "" { policy = "read" }"""
+        );
         await WaitForDnsAsync("primary");
         await Eventually.HoldsAsync("the primary is fenced", LongTimeout, async () => !await second.IsWritableAsync());
 
