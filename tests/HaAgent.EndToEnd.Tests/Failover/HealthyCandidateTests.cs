@@ -91,6 +91,13 @@ public class HealthyCandidateTests : ClusterTestBase
         var second = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: first);
         await Cluster.WaitUntilStreamingAsync(first, LongTimeout);
 
+        // The abstention ends only when the first leader has read that its successor runs as primary.
+        await Eventually.HoldsAsync($"{second.Name} publishes its role", LongTimeout, async () =>
+            await Cluster.ReadDcsKeyAsync($"members/{second.Name}") is { } member
+            && (string?)JsonNode.Parse(member.Value)!["role"] is "primary" or "master"
+        );
+        await TestCluster.WaitForCyclesAsync(first, 1, LongTimeout);
+
         File.SetUnixFileMode(second.DataDirectory, (UnixFileMode)0b111_111_111); // PostgreSQL refuses this mode.
         second.KillPostgres();
 
