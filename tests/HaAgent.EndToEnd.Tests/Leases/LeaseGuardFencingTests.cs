@@ -82,6 +82,8 @@ public class LeaseGuardFencingTests : ClusterTestBase
         Send(leader.Agent.Pid, Signal.Continue);
         await Cluster.Dcs.WaitForRenewalAsync(key, ShortTimeout);
 
+        // The DCS shows a renewal before the agent has passed the new deadline to the guard, so wait for the next one.
+        await Cluster.Dcs.WaitForRenewalAsync(key, ShortTimeout);
         await leader.KillAgentAsync();
         leader.Start();
         await Eventually.HoldsAsync("the restarted agent reports that it is the leader", ShortTimeout, async () =>
