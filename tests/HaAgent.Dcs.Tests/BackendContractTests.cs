@@ -41,8 +41,8 @@ public abstract class BackendContractTests : DcsContractTests
         });
 
     [Fact]
-    public async Task PassesHandshakeCheck() =>
-        Assert.Empty(await CreateBackend(_scope, "a").CheckHandshakeAsync(Clock, Cancellation));
+    public async Task PassesServerCheck() =>
+        Assert.Empty((await CreateBackend(_scope, "a").CheckServersAsync(Clock, Cancellation)).Errors);
 
     [Fact]
     public Task KeepsLock_WhenConfigurationIsReloaded() =>
