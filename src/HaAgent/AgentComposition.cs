@@ -394,7 +394,12 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     private void OnPublished(NodeStatus status)
     {
-        _serviceRegistry?.Refresh();
+        // Without this condition, each restart of the primary's agent would briefly withdraw its DNS record.
+        if (!ServiceDescriber.IsConfirmingLock(status))
+        {
+            _serviceRegistry?.Refresh();
+        }
+
         if (status.State == PostgresState.Running)
         {
             _settings.SaveIfChanged();

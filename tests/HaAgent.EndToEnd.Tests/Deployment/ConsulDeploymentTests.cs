@@ -24,6 +24,7 @@ public class ConsulDeploymentTests : ClusterTestBase
             new ClusterOptions
             {
                 Nodes = 2,
+                TtlSeconds = 60, // A restart in place must fit into the lease, also on a loaded machine.
                 SharedDcs = consul,
                 LocalOverrides = BuildSection(token),
             }
@@ -31,6 +32,7 @@ public class ConsulDeploymentTests : ClusterTestBase
         var second = Cluster.Nodes.Single(node => node != first);
         await WaitForDnsAsync("primary", first);
         await WaitForDnsAsync("replica", second);
+        await AssertRestartInPlaceKeepsServiceAsync(first);
         await AssertValidationUsesStoredTtlAsync(first);
 
         // The switchover proves that the agents, and the services that they registered, use the reloaded token.
@@ -76,6 +78,21 @@ public class ConsulDeploymentTests : ClusterTestBase
                 ["service_check_interval"] = "99999h",
             },
         };
+
+    private static async Task AssertRestartInPlaceKeepsServiceAsync(TestNode node)
+    {
+        const string Registered = "its check is passing";
+        const string Deregistered = "Deregistered the Consul service";
+        await TestCluster.WaitForCyclesAsync(node, 1, LongTimeout);
+        var (registrations, removals) = (CountLogLines(node, Registered), CountLogLines(node, Deregistered));
+
+        Assert.True(node.Agent.Send(Signal.User2));
+
+        await Eventually.HoldsAsync("the new agent registers", LongTimeout, () =>
+            CountLogLines(node, Registered) > registrations
+        );
+        Assert.Equal(removals, CountLogLines(node, Deregistered));
+    }
 
     private async Task AssertValidationUsesStoredTtlAsync(TestNode node)
     {

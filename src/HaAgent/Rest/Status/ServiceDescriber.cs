@@ -12,6 +12,15 @@ internal static class ServiceDescriber
 {
     private const int DefaultPostgresPort = 5432;
 
+    /// <summary>
+    /// Returns whether the server is running under a leader key with this member's name that the agent has not
+    /// confirmed. After a restart of the agent, the health check fails for that reason until the first renewal.
+    /// </summary>
+    public static bool IsConfirmingLock(NodeStatus status) =>
+        status.State == PostgresState.Running
+        && status.Cluster?.Leader?.Name == status.Name
+        && !status.IsLeader(status.PublishedAt);
+
     /// <summary>Returns the entry, or null if PostgreSQL is not running in a role that clients can use.</summary>
     public static ServiceInstance? Describe(NodeStatus? status, NodeIdentity identity, Instant now)
     {
