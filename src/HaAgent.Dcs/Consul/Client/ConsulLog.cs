@@ -53,7 +53,7 @@ internal static partial class ConsulLog
     [LoggerMessage(
         EventId = 3732,
         Level = LogLevel.Warning,
-        Message = "The Consul session {Session} of this node was destroyed before it could expire: an operator destroyed it, a snapshot was restored, or the Consul agent left the datacenter (to keep the session while the Consul agent restarts, set leave_on_terminate to false in its configuration)"
+        Message = "The Consul session {Session} of this node was destroyed before it could expire: an operator destroyed it, a snapshot was restored, or the Consul agent left the datacenter (to keep the session while the Consul agent restarts, set leave_on_terminate to false and skip_leave_on_interrupt to true in its configuration)"
     )]
     public static partial void SessionDestroyed(ILogger log, string session);
 
