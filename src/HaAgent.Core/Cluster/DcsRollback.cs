@@ -6,7 +6,7 @@ namespace HaAgent.Core.Cluster;
 /// Records that the DCS was restored, wiped or replaced, and that no leader has repaired the cluster's keys yet.
 /// </summary>
 /// <param name="Evidence">
-/// How the rollback was detected, for the log. The text describes the DCS, as in "its Raft term or revision decreased".
+/// How the rollback was detected, for the log. The text describes the DCS, as in "its cluster ID changed".
 /// </param>
 /// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 public sealed record DcsRollback(Instant NoticedAt, string Evidence)
@@ -128,6 +128,6 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             return "an older leader key has reappeared";
         }
 
-        return current.Epoch != previous.Epoch ? "its Raft term or revision decreased" : null;
+        return current.Epoch != previous.Epoch ? "its Raft term, its revision or the version of a key decreased" : null;
     }
 }
