@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Consul;
 using static HaAgent.Dcs.Tests.Support.ConsulTestAgent;
 
 namespace HaAgent.Dcs.Tests.Consul;
@@ -71,6 +73,34 @@ public sealed class ConsulLockTests(SharedConsul consul) : ConsulTestBase, IClas
             var result = await take();
             Assert.True(result.Outcome != LeaseOutcome.Held || Now >= held.SentAt + held.GuaranteedFor, result.Detail);
         }
+    }
+
+    [Fact]
+    public async Task RemembersRenewal_WhenAnotherClientBrieflyHoldsLeaderKey()
+    {
+        var timing = CacheTiming.Default with { Ttl = TimeSpan.FromMinutes(10) };
+        var (a, b) = (Start("a", consul.Url, timing), Start("b", consul.Url));
+        var held = await a.LeadAsync();
+        await b.ReadFreshAsync();
+
+        await consul.Value.DeleteAsync(Leader);
+        var other = await LockLikePatroniAsync("c", "60s");
+        await b.ReadFreshAsync();
+        await consul.Value.Api.PutAsync($"session/destroy/{other}");
+        await b.ReadFreshAsync();
+        var result = await b.AcquireAsync();
+
+        Assert.True(Now < held.SentAt + held.GuaranteedFor);
+        Assert.Equal(LeaseOutcome.NotHeld, result.Outcome);
+    }
+
+    [Fact]
+    public async Task PassesAccessCheck_WhenMinimumTtlIsBelowOneSecond()
+    {
+        var setup = new ConsulSetup { MinimumSessionTtl = TimeSpan.FromSeconds(0.5) };
+        var a = Start("a", Own(await ConsulServers.StartAsync(setup)).Members[0].ClientUrl);
+
+        Assert.Null(await a.Dcs.FindAccessProblemAsync(a.CallTimeout, Cancellation));
     }
 
     [Fact]

@@ -131,7 +131,12 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     )
     {
         transaction ??= Begin();
-        (expected is { } version ? transaction.Expect(name, version) : transaction).Set(name, value);
+        if (expected is { } version)
+        {
+            transaction.Expect(name, version);
+        }
+
+        transaction.Set(name, value);
         using var ownWrite = Cache.Keys.BeginOwnWrite(name, value);
         var mayBeApplied = false;
         var result = await connection.RetryAsync(AttemptAsync, call);

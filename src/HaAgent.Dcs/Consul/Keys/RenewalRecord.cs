@@ -35,17 +35,24 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
     /// <summary>
     /// Returns the last renewal once <paramref name="next"/> has replaced <paramref name="previous"/>.
     /// </summary>
-    /// <returns>Null if no renewal is known, or if Patroni has taken the lock since the last one.</returns>
+    /// <returns>Null if no renewal is known, or if the first one that is seen precedes a Patroni leader.</returns>
     public static RenewalRecord? Observe(RenewalRecord? last, ConsulListing previous, ConsulListing next, Instant now)
     {
-        if (next.Find(KeyName) != previous.Find(KeyName))
+        if (next.Find(KeyName) == previous.Find(KeyName))
         {
-            // If the key was deleted or damaged, the leader may have renewed the lock just before that.
-            last = Parse(next.Find(KeyName), now) ?? (last is null ? null : last with { SeenAt = now });
+            return last;
         }
 
-        // An agent writes both keys in one transaction, so only Patroni leaves them with different sessions.
-        return next.Leader is { Lease.IsNone: false } leader && leader.Lease != last?.Session ? null : last;
+        var seen = Parse(next.Find(KeyName), now);
+        if (last is not null)
+        {
+            // If the key was deleted or damaged, the leader may have renewed the lock just before that.
+            return seen ?? last with { SeenAt = now };
+        }
+
+        // An agent that replaces a Patroni leader must not wait for a renewal from before Patroni's tenure. An agent
+        // writes both keys in one transaction, so only Patroni leaves them with different sessions.
+        return next.Leader is { Lease.IsNone: false } leader && leader.Lease != seen?.Session ? null : seen;
     }
 
     private static RenewalRecord? Parse(StoredKey? key, Instant now)

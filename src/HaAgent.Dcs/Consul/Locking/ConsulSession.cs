@@ -152,10 +152,13 @@ internal sealed class ConsulSession(ConsulConnection connection)
     public static ConsulRequest CreateProbe(ConsulOptions options) => CreateRequest(options, TimeSpan.FromHours(25));
 
     /// <summary>Returns the servers' minimum TTL if they have rejected the requested one; otherwise null.</summary>
-    /// <remarks>Only this error shows the setting. Its text is <c>... must be between [10s=24h0m0s]</c>.</remarks>
+    /// <remarks>
+    /// Only this error shows the setting. Its text is <c>... must be between [10s=24h0m0s]</c>. A minimum below one
+    /// second has a smaller unit, and is returned as zero.
+    /// </remarks>
     public static TimeSpan? FindMinimumTtl(ConsulReply reply) =>
         !reply.IsSuccess && reply.Text.Split(TtlRangeMarker) is [_, var range]
-            ? GoDuration.Parse(range.Split('=')[0])
+            ? GoDuration.Parse(range.Split('=')[0]) ?? TimeSpan.Zero
             : null;
 
     /// <summary>Returns the terms that result from the servers' minimum TTL.</summary>
