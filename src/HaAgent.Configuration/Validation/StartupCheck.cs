@@ -154,6 +154,11 @@ public static class StartupCheck
         }
 
         var path = $"{name}.{key}";
+        if (path == "consul.host" && TextualForm.Format(section[key]).Contains("://", StringComparison.Ordinal))
+        {
+            throw new ConfigurationException(path, value: null, "is a URL. Write host:port, or use consul.url.");
+        }
+
         var hosts = DcsAddressParser.ParseHosts(section, path, key);
         var unresolved = new List<string>();
         foreach (var host in hosts)

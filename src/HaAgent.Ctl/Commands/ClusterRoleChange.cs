@@ -142,7 +142,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         {
             WriteOutcome.Written => null,
             WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
-            WriteOutcome.Denied => "the DCS is out of space, or the DCS user may not write the config key",
+            WriteOutcome.Denied => "the DCS is out of space, or the DCS user or ACL token may not write the config key",
             _ => "the DCS did not confirm the change. Run show-config to check the result.",
         };
     }

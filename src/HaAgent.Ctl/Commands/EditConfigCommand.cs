@@ -204,7 +204,7 @@ internal sealed class EditConfigCommand : CtlCommand
                 throw new CtlException("The DCS did not confirm the change. Check with show-config, then try again.");
             case WriteOutcome.Denied:
                 throw new CtlException(
-                    "The DCS rejected the change: the DCS is out of space, or the DCS user may not write the config key."
+                    "The DCS rejected the change: the DCS is out of space, or the DCS user or ACL token may not write the config key."
                 );
         }
     }

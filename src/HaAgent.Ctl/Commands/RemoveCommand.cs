@@ -64,7 +64,15 @@ internal sealed class RemoveCommand : CtlCommand
             );
         }
 
-        if (await dcs.DeleteAsync(cancellationToken) != WriteOutcome.Written)
+        var outcome = await dcs.DeleteAsync(cancellationToken);
+        if (outcome == WriteOutcome.Denied)
+        {
+            throw new CtlException(
+                $"The DCS refused to remove {clusterName}: the DCS user or ACL token may not delete the cluster's keys."
+            );
+        }
+
+        if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
                 $"The DCS did not confirm that {clusterName} was removed. Check with the list command, then try again."

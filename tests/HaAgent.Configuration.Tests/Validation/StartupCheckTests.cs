@@ -90,6 +90,10 @@ public sealed class StartupCheckTests : IDisposable
         "etcd3: null",
         "etcd3: is not set. Specify the DCS, e.g. etcd3: {hosts: [10.0.0.1:2379]} or consul: {host: 127.0.0.1:8500}."
     )]
+    [InlineData(
+        "consul: {host: 'http://127.0.0.1:8500'}",
+        "consul.host: is a URL. Write host:port, or use consul.url."
+    )]
     [InlineData("etcd3: {hosts: null}", "etcd3: contains no address. Set one of hosts, host, url, proxy or srv.")]
     [InlineData("etcd3: {hosts: ['a:b']}", "etcd3.hosts = 'a:b': expected <HOST>:<PORT> with a port from 1 to 65535.")]
     [InlineData("etcd3: {url: 'ftp://user:secret@h'}", "etcd3.url: expected a URL such as http://10.0.0.1:2379.")]

@@ -52,7 +52,7 @@ public sealed class ConsulServerCheckTests
         Assert.Matches(@"\A[^\n]*service demo[^\n]*\z", await CheckPolicyAsync(KeyRule + SessionRule + NodeRule));
         Assert.Matches(@"\Awarning: .*node_prefix", await CheckPolicyAsync(KeyRule + SessionRule + ServiceRule));
         Assert.Equal(
-            $"consul: the request to {url} failed: the ACL token is unknown, has expired or was deleted; set consul.token to a valid token, and reload.",
+            $"consul: the request to {url} failed: the ACL token is unknown, has expired or was deleted; unless a Consul server has just restarted, put a valid token in consul.token or consul.token_file, and reload a running agent.",
             await CheckAsync(url, ("token", "hunter2"))
         );
         Assert.Matches("consul.dc", await CheckAsync(url, ("dc", "mars")));

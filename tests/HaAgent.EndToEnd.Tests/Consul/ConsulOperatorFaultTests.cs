@@ -55,7 +55,7 @@ public class ConsulOperatorFaultTests : ConsulFaultTestBase
     {
         await Cluster.Consul.RevokeTokenAsync(_tokens[leader]);
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "set consul.token to a valid token");
+        await WaitForLogLineAsync(leader, "put a valid token in consul.token");
         await ConfigureNewTokenAsync(leader);
         leader.Agent.Send(Signal.Hangup);
         await WaitForLogLineAsync(leader, "Consul created session");

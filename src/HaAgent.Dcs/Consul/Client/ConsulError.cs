@@ -88,7 +88,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
         {
             _ when Has("ACL not found") => new(
                 ConsulErrorKind.Denied,
-                "the ACL token is unknown, has expired or was deleted; set consul.token to a valid token, and reload"
+                "the ACL token is unknown, has expired or was deleted; unless a Consul server has just restarted, put a valid token in consul.token or consul.token_file, and reload a running agent"
             ),
             _ when Has("Permission denied") => DescribeDenial(request),
             _ when Has("No cluster leader") => NoLeader,
@@ -155,7 +155,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
         var tlsCause = address.Scheme == Uri.UriSchemeHttps ? "rejects the client certificate in consul.cert, " : "";
         return new(
             ConsulErrorKind.Disconnected,
-            $"the Consul agent closed the connection; it {tlsCause}is stopping, or has reached limits.http_max_conns_per_client"
+            $"the Consul agent closed the connection; it {tlsCause}is stopping, or has reached limits.http_max_conns_per_client; also check that consul.host has the port of the HTTP API"
         );
     }
 
@@ -164,7 +164,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
     public static ConsulError Denied(string permission) =>
         new(
             ConsulErrorKind.Denied,
-            $"permission denied; set consul.token to an ACL token whose policy grants {permission}, and reload"
+            $"permission denied; consul.token or consul.token_file must hold an ACL token whose policy grants {permission}"
         );
 
     private static ConsulError DescribeDenial(ConsulRequest request) =>

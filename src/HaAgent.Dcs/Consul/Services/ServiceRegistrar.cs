@@ -173,7 +173,7 @@ internal sealed class ServiceRegistrar : IServiceRegistry
             var level = _api.LastFailure == _reportedFailure ? LogLevel.Debug : LogLevel.Warning;
             ServiceLog.UpdateFailed(_log, level, id, _api.LastFailure);
         }
-        else if (_reportedFailure is not null)
+        else if (_reportedFailure is not null && _goal.Json is not null)
         {
             ServiceLog.Recovered(_log, id);
         }

@@ -29,22 +29,8 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
 
     /// <summary>Applies the state to the local Consul agent, unless that has already succeeded.</summary>
     /// <returns>False if a request failed.</returns>
-    public async Task<bool> ApplyAsync(CancellationToken cancellationToken)
-    {
-        if (_isApplied)
-        {
-            return true;
-        }
-
-        _isApplied = await WriteLocalAsync(cancellationToken);
-        if (_isApplied && wanted is not null)
-        {
-            var tags = string.Join(", ", wanted.Tags);
-            ServiceLog.Registered(log, _id, tags, wanted.Instance.IsHealthy ? ReportedCheck.Passing : "critical");
-        }
-
-        return _isApplied;
-    }
+    public async Task<bool> ApplyAsync(CancellationToken cancellationToken) =>
+        _isApplied = _isApplied || await WriteLocalAsync(cancellationToken);
 
     /// <summary>Applies the state, verifies it, and repairs what Consul has lost or changed.</summary>
     /// <param name="isCurrent">Returns whether the member is still in this state.</param>
@@ -86,7 +72,8 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
             return false;
         }
 
-        if (local.Service is not null && !CanUpdateInPlace(local))
+        var isUpdateInPlace = local.Service is not null && CanUpdateInPlace(local);
+        if (local.Service is not null && !isUpdateInPlace)
         {
             if (!await api.DeregisterAsync(_id, cancellationToken))
             {
@@ -99,7 +86,19 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
         // With EnableTagOverride, the Consul agent replaces its tags with those in the catalog. If the catalog missed
         // this update, a replica would get its former tag "primary" back, together with a passing check.
         _isTagOverrideEnabled = false;
-        return wanted is null || await api.RegisterAsync(wanted, enableTagOverride: false, cancellationToken);
+        if (wanted is null)
+        {
+            return true;
+        }
+
+        var isRegistered = await api.RegisterAsync(wanted, enableTagOverride: false, cancellationToken);
+        if (isRegistered && !(_isApplied && isUpdateInPlace))
+        {
+            var tags = string.Join(", ", wanted.Tags);
+            ServiceLog.Registered(log, _id, tags, wanted.Instance.IsHealthy ? ReportedCheck.Passing : "critical");
+        }
+
+        return isRegistered;
     }
 
     /// <summary>Consul keeps the status of an existing check, so a new status or role needs a new service.</summary>
