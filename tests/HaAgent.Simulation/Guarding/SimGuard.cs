@@ -58,8 +58,9 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
     public long LastDeadline { get; private set; }
 
     /// <summary>
-    /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. An agent that adopts a
-    /// running server has no lease yet. In that case, this is the inherited deadline plus the margin.
+    /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. Provisional
+    /// authority, after an agent restart or a DCS rollback, knows only the deadline. In that case, this is the deadline
+    /// plus the smallest margin.
     /// </summary>
     public long LastLeaseEnd { get; private set; }
 
@@ -128,7 +129,8 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
 
         Margin = margin;
         LastDeadline = deadlineTicks;
-        LastLeaseEnd = leaseId != 0 ? leaseEndTicks : Math.Max(LastLeaseEnd, deadlineTicks + margin.Ticks);
+        var leaseEnd = deadlineTicks + margin.Ticks;
+        LastLeaseEnd = leaseId != 0 ? leaseEnd : Math.Max(LastLeaseEnd, leaseEnd);
         LastSetAt = host.World.Time.Now;
         RecordWritten?.Invoke(previousState, State);
         DeadlineSet?.Invoke(leaseEndTicks, leaseId);
