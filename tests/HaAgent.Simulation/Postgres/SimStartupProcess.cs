@@ -145,6 +145,12 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     /// </summary>
     private void AcceptConnectionsIfConsistent()
     {
+        // After a thaw of the host, the end of local replay may be processed first. Replay never moves backward.
+        if (HasReplayedLocalWal)
+        {
+            return;
+        }
+
         var canBeConsistent = !Directory.HasBackupLabel && IsConsistent;
         if (canBeConsistent && Directory.MinimumRecoveryEnd is { } minimum && minimum.At < Directory.Written)
         {
