@@ -86,7 +86,9 @@ public sealed class ServiceRegistrarTests
         await WaitForDnsAsync(server, "replica", PortOfA);
         Assert.Empty(await server.ResolvePortsAsync("primary.my-db.service.consul"));
 
-        // The agent leaves the datacenter, and restarts with a check that is critical until it has run.
+        // The agent leaves the datacenter, and restarts with a check that is critical until it has run. The last
+        // registration must be complete by then, because Consul puts a leaving node back for up to a minute otherwise.
+        await WaitForTagOverrideAsync(consul);
         await local.StopAsync();
         await WaitForDnsAsync(server, "replica");
         local.Start();
