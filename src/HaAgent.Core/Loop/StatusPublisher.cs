@@ -32,6 +32,7 @@ internal sealed class StatusPublisher(
     /// </summary>
     private static readonly TimeSpan InterruptionGrace = TimeSpan.FromSeconds(3);
 
+    private readonly ReplicationLagMeter _lagMeter = new();
     private Instant? _interruptedSince;
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Available? _lastSnapshot;
@@ -46,58 +47,68 @@ internal sealed class StatusPublisher(
         }
 
         faults.Run("the loop's metrics", () => meter.RecordDecision(view, result.Decision));
-        statusCache.Publish(
-            new NodeStatus
-            {
-                Name = view.Self,
-                Scope = identity.Scope,
-                PublishedAt = view.At,
-                ValidUntil = view.At + GetValidity(view.Settings),
-                LeaderUntil = GetLeaderUntil(view),
-                ServingUntil = GetServingUntil(view),
-                WriteFault = view.State.WriteHealth.Fault,
-                NextRun = nextRun,
-                State = PublishedState.GetState(view),
-                Role = PublishedState.GetRole(view),
-                Postgres = view.Postgres,
-                IsFailsafeActive =
-                    view.Authority is WriteAuthority.FailsafePromises
-                    || (view.GetFailsafePromise() is not null && view.Cluster?.Leader is null),
-                WithholdsPosition =
-                    AbandonedBranch.MustWithholdPosition(view) || Eligibility.MustWithholdPosition(view),
-                ClusterTimeline = view.State.Data.Record.ClusterTimeline,
-
-                // During a DCS outage, use the last snapshot. The leader in that snapshot may still be accepting writes
-                // that this server lacks.
-                IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
-                AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
-                Settings = view.Settings,
-                LeaseTerms = view.LeaseTerms,
-                Cluster = view.Cluster,
-                LastCluster = _lastSnapshot?.Cluster,
-                LastClusterValidUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
-                LastReplicationState = GetLastReplicationState(view),
-                DcsLastSeen = _dcsLastSeen,
-                PendingRestart = view.State.Server.PendingRestart,
-                ScheduledRestart = view.State.ScheduledRestart,
-                Decision = result.Decision,
-                IneligibilityReason = DescribeOrNull(() => DescribeIneligibility(view)),
-                Problem = DescribeOrNull(() => NodeProblem.Describe(view)),
-                TimingObstacle = DescribeOrNull(() => TimingStatus.DescribeObstacle(view)),
-                IsStartupStalled = StalledStartup.Describe(view) is not null,
-                RuleId = result.RuleId,
-                ReasonText = DescribeOrNull(() =>
-                    ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
-                ) ?? "",
-                Job = view.Job?.Label,
-                HasOperation = view.State.Operation is not null,
-                RenewalDelays = renewalMeter.Delays,
-                RenewalLatencies = renewalMeter.Latencies,
-                Guard = view.Guard,
-                Statistics = meter.Statistics with { InternalErrors = faults.ExceptionCount },
-            }
-        );
+        statusCache.Publish(AddMeasurements(view, CreateStatus(view, result, nextRun)));
     }
+
+    private NodeStatus CreateStatus(NodeView view, RuleDecision result, Instant nextRun) =>
+        new()
+        {
+            Name = view.Self,
+            Scope = identity.Scope,
+            PublishedAt = view.At,
+            ValidUntil = view.At + GetValidity(view.Settings),
+            LeaderUntil = GetLeaderUntil(view),
+            ServingUntil = GetServingUntil(view),
+            WriteFault = view.State.WriteHealth.Fault,
+            NextRun = nextRun,
+            State = PublishedState.GetState(view),
+            Role = PublishedState.GetRole(view),
+            Postgres = view.Postgres,
+            IsFailsafeActive =
+                view.Authority is WriteAuthority.FailsafePromises
+                || (view.GetFailsafePromise() is not null && view.Cluster?.Leader is null),
+            WithholdsPosition = AbandonedBranch.MustWithholdPosition(view) || Eligibility.MustWithholdPosition(view),
+            ClusterTimeline = view.State.Data.Record.ClusterTimeline,
+
+            // During a DCS outage, use the last snapshot. The leader in that snapshot may still be accepting writes
+            // that this server lacks.
+            IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
+            AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
+            Settings = view.Settings,
+            LeaseTerms = view.LeaseTerms,
+            Cluster = view.Cluster,
+            LastCluster = _lastSnapshot?.Cluster,
+            LastClusterValidUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
+            LastReplicationState = GetLastReplicationState(view),
+            DcsLastSeen = _dcsLastSeen,
+            PendingRestart = view.State.Server.PendingRestart,
+            ScheduledRestart = view.State.ScheduledRestart,
+            Decision = result.Decision,
+            IneligibilityReason = DescribeOrNull(() => DescribeIneligibility(view)),
+            Problem = DescribeOrNull(() => NodeProblem.Describe(view)),
+            TimingObstacle = DescribeOrNull(() => TimingStatus.DescribeObstacle(view)),
+            IsStartupStalled = StalledStartup.Describe(view) is not null,
+            RuleId = result.RuleId,
+            ReasonText = DescribeOrNull(() =>
+                ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
+            ) ?? "",
+            Job = view.Job?.Label,
+            HasOperation = view.State.Operation is not null,
+            Guard = view.Guard,
+        };
+
+    private NodeStatus AddMeasurements(NodeView view, NodeStatus status) =>
+        status with
+        {
+            ReplicationLag = _lagMeter.Measure(
+                view.Sql(),
+                _lastSnapshot?.Cluster.Status.Optime ?? Lsn.Unknown,
+                view.At
+            ),
+            RenewalDelays = renewalMeter.Delays,
+            RenewalLatencies = renewalMeter.Latencies,
+            Statistics = meter.Statistics with { InternalErrors = faults.ExceptionCount },
+        };
 
     /// <summary>
     /// Calls <paramref name="describe"/>, and returns null if the call throws. Health checks depend on the status, so a

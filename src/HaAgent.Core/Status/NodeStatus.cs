@@ -99,6 +99,12 @@ public sealed record NodeStatus
     /// </summary>
     public ReplicationState LastReplicationState { get; init; }
 
+    /// <summary>
+    /// For how long this standby has known of WAL that it has not replayed; null unless the server is a standby that
+    /// responds.
+    /// </summary>
+    public TimeSpan? ReplicationLag { get; init; }
+
     /// <summary>When the DCS was last read successfully, or null if never.</summary>
     public DateTimeOffset? DcsLastSeen { get; init; }
 

@@ -33,6 +33,7 @@ internal static class HaAgentMetrics
         );
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
         WriteRecreatedSlots(metrics, status);
+        WriteReplicationLag(metrics, status?.ReplicationLag);
         WriteInvalidSettings(metrics, status);
         metrics.WriteGauge(
             "haagent_unreadable_records",
@@ -171,6 +172,18 @@ internal static class HaAgentMetrics
                     (slot.Name, Format((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value))))
                 )
         ); // sql is not null in the lambda, because without a reading there are no slots.
+
+    private static void WriteReplicationLag(MetricsWriter metrics, TimeSpan? lag)
+    {
+        if (lag is { } known)
+        {
+            metrics.WriteGauge(
+                "haagent_replication_lag_seconds",
+                "Time for which this standby has known of WAL that it has not replayed.",
+                MetricsWriter.Format(known)
+            );
+        }
+    }
 
     private static void WriteInvalidSettings(MetricsWriter metrics, NodeStatus? status) =>
         metrics.WriteGauge(
