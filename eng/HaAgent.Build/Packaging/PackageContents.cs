@@ -34,6 +34,11 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
             tree.AddFile($"{_usr}share/haagent/examples/{Path.GetFileName(example)}", example);
         }
 
+        foreach (var file in Directory.GetFiles(Path.Join(Paths.Packaging, "monitoring")))
+        {
+            tree.AddFile($"{_usr}share/haagent/monitoring/{Path.GetFileName(file)}", file);
+        }
+
         var prefix = format == PackageFormat.Tar ? "/usr/local" : "/usr";
         tree.AddText($"{_usr}lib/systemd/system/haagent.service", SystemdUnits.CreateService(prefix));
         tree.AddText($"{_usr}lib/systemd/system/haagent@.service", SystemdUnits.CreateTemplate(prefix));

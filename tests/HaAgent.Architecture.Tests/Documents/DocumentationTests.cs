@@ -35,6 +35,22 @@ public partial class DocumentationTests
     }
 
     [Fact]
+    public void EachAlertLinksToTroubleshootingSection()
+    {
+        const string Key = "runbook_url: ";
+        var solution = Path.Join(Repository.Root, "HaAgent.sln");
+        var rules = File.ReadAllText(Path.Join(Repository.Root, "packaging/monitoring/haagent.rules.yml"));
+        var broken =
+            from alert in rules.Split("- alert: ").Skip(1)
+            let lines = alert.Split('\n', StringSplitOptions.TrimEntries)
+            let link = lines.FirstOrDefault(line => line.StartsWith(Key, StringComparison.Ordinal))
+            where link is null || !Exists(link[Key.Length..], relativeTo: solution)
+            select lines[0];
+
+        Findings.AssertNone(broken, "These alerts have no runbook_url that leads to an existing section.");
+    }
+
+    [Fact]
     public void CitedRuleIdsExist()
     {
         var known = RuleId().Matches(ReadPage("decisions.md")).Select(id => id.Value).ToHashSet();

@@ -28,6 +28,10 @@ public static class InstalledPrograms
 
     public static string PodmanCompose => Find("podman-compose", package: "podman-compose");
 
+    public static string Prometheus => Find("prometheus", package: "prometheus");
+
+    public static string Promtool => Find("promtool", package: "prometheus");
+
     public static string Qemu => Find("qemu-system-x86_64", package: "qemu-system-x86");
 
     public static string SystemdAnalyze => Find("systemd-analyze", package: "systemd");
