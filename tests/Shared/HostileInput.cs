@@ -158,6 +158,7 @@ internal static class HostileInput
                 ("problem", Text.Select(Quote)),
                 ("invalid_settings", List(Text.Select(Quote))),
                 ("copied_bytes", Lsn),
+                ("checkpointer_pid", Lsn),
                 ("cluster_timeline", Timeline),
                 ("logical_slots", List(OneOfQuoted("reports")))
             )

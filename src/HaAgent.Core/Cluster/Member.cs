@@ -77,6 +77,12 @@ public sealed record Member
     public string? WalKey { get; init; }
 
     /// <summary>
+    /// The PID of the checkpointer of a primary that uses synchronous replication (<c>haagent.checkpointer_pid</c>);
+    /// otherwise null. A new value shows that the server has dropped its replication connections.
+    /// </summary>
+    public long? CheckpointerPid { get; init; }
+
+    /// <summary>
     /// Whether the member has detected a DCS rollback, such as a restore from a backup, and has not yet seen a leader
     /// repair it.
     /// </summary>

@@ -123,6 +123,7 @@ internal static partial class MemberRecordTask
             ReceiveLsn = sql.InRecovery ? sql.Received : Lsn.Unknown,
             ReplicationState = sql.InRecovery ? sql.ReplicationState : ReplicationState.None,
             Timeline = sql.Timeline,
+            CheckpointerPid = sql.CheckpointerPid,
         };
 
     // LSNs change with every commit, so they do not justify an immediate write.

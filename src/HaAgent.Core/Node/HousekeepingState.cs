@@ -80,6 +80,18 @@ public sealed record HousekeepingState
 
     internal HousekeepingState WithLeaderDown() => this with { WasLeaderDown = true };
 
+    /// <summary>The last <see cref="Member.CheckpointerPid"/> that a leader published, or null.</summary>
+    private (NodeName Leader, long Pid)? LeaderCheckpointer { get; init; }
+
+    /// <summary>Detects a crash recovery of the leader's server that was too short to appear in its state.</summary>
+    internal HousekeepingState WithLeaderCheckpointer(NodeName leader, long pid) =>
+        this with
+        {
+            LeaderCheckpointer = (leader, pid),
+            WasLeaderDown =
+                WasLeaderDown || (LeaderCheckpointer is { } last && last.Leader == leader && last.Pid != pid),
+        };
+
     internal HousekeepingState WithRecoveryWoken() => this with { WasLeaderDown = false };
 
     internal HousekeepingState WithCallbackState(CallbackState? state) => this with { Callbacks = state };

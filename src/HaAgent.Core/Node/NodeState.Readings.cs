@@ -257,13 +257,23 @@ public sealed partial record NodeState
         };
     }
 
-    private NodeState TrackLeaderOutage(NodeView view) =>
-        view.IsReplica() && view.HasOtherLeader() && view.Cluster?.LeaderMember is { IsRunning: false }
-            ? this with
+    private NodeState TrackLeaderOutage(NodeView view)
+    {
+        if (!view.IsReplica() || !view.HasOtherLeader())
+        {
+            return this;
+        }
+
+        return view.Cluster?.LeaderMember switch
+        {
+            { IsRunning: false } => this with { Housekeeping = Housekeeping.WithLeaderDown() },
+            { CheckpointerPid: { } pid } leader => this with
             {
-                Housekeeping = Housekeeping.WithLeaderDown(),
-            }
-            : this;
+                Housekeeping = Housekeeping.WithLeaderCheckpointer(leader.Name, pid),
+            },
+            _ => this,
+        };
+    }
 
     private bool IsFailingToStream(NodeView view)
     {

@@ -224,6 +224,12 @@ public abstract record SqlReading
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool IsCheckpointerIdle { get; init; }
 
+        /// <summary>
+        /// The PID of the checkpointer, which changes whenever the server recovers from a crash. Null unless the server
+        /// is a primary with <see cref="SynchronousStandbyNames"/>.
+        /// </summary>
+        public int? CheckpointerPid { get; init; }
+
         public ImmutableArray<WalSender> WalSenders { get; init; } = [];
         public ImmutableArray<SlotReading> Slots { get; init; } = [];
 

@@ -47,6 +47,9 @@ internal static class ProbeRow
             SynchronousStandbyNames = row.GetString(ProbeColumn.SynchronousStandbyNames),
             IsCheckpointerIdle =
                 !row.IsDBNull(ProbeColumn.IsCheckpointerIdle) && row.GetBoolean(ProbeColumn.IsCheckpointerIdle),
+            CheckpointerPid = row.IsDBNull(ProbeColumn.CheckpointerPid)
+                ? null
+                : row.GetInt32(ProbeColumn.CheckpointerPid),
             WalSenders = ReadWalSenders(row, ProbeColumn.WalSendersJson),
             Slots = ReadSlots(row, ProbeColumn.SlotsJson),
         };
@@ -197,5 +200,6 @@ internal static class ProbeRow
         public const int WalSendersJson = 18;
         public const int SlotsJson = 19;
         public const int IsReplayingLocalWal = 20;
+        public const int CheckpointerPid = 21;
     }
 }

@@ -152,6 +152,7 @@ public static class MemberRecord
             UsableLogicalSlots = GetExtensionFields(record) is { } fields ? ReadUsableLogicalSlots(fields) : null,
             SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTimingFeature(extension),
             WalKey = GetExtensionFields(record)?.GetText("wal_key"),
+            CheckpointerPid = TolerantJson.GetInteger(GetExtensionFields(record)?.GetField("checkpointer_pid")),
             ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
             ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
             IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,
@@ -244,6 +245,12 @@ public static class MemberRecord
             section["invalid_settings"] = new JsonArray([.. messages]);
         }
 
+        AddRecoveryFields(section, fields);
+        return section;
+    }
+
+    private static void AddRecoveryFields(JsonObject section, MemberRecordFields fields)
+    {
         if (fields.ReportsDcsRollback)
         {
             section["dcs_rollback"] = true;
@@ -260,7 +267,10 @@ public static class MemberRecord
             section["data_unverified"] = true;
         }
 
-        return section;
+        if (fields.CheckpointerPid is { } pid)
+        {
+            section["checkpointer_pid"] = pid;
+        }
     }
 
     private static void AddPendingRestart(JsonObject record, ImmutableArray<PendingParameter> pending)

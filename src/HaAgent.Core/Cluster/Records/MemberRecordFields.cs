@@ -54,6 +54,9 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Core.Cluster.Member.WalKey"/>
     public string? WalKey { get; init; }
 
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.CheckpointerPid"/>
+    public int? CheckpointerPid { get; init; }
+
     /// <summary>The size of the data directory during replica creation; otherwise null.</summary>
     public ByteCount? CopiedBytes { get; init; }
 
