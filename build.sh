@@ -92,6 +92,11 @@ need_package_test_tools() {
   need rpmlint rpmlint
 }
 
+need_deployment_tools() {
+  need keepalived keepalived
+  need systemd-container systemd-nspawn
+}
+
 need_container_tools() {
   need aardvark-dns /usr/lib/podman/aardvark-dns
   need buildah buildah
@@ -124,7 +129,7 @@ find_missing_packages() {
     'demo '*) need_linker && need_cluster ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
-    'test --all '* | 'e2e '*) need_container_tools && need prometheus promtool ;;&
+    'test --all '* | 'e2e '*) need_container_tools && need_deployment_tools && need prometheus promtool ;;&
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;&
     'test --all '*) need_systemd_host ;;

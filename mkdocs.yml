@@ -53,6 +53,12 @@ nav:
       - Compatibility: compatibility.md
       - Containers: containers.md
       - Adopt a Debian server: debian.md
+  - Deploy:
+      - How clients reach the primary: deployments/overview.md
+      - HAProxy and Keepalived: deployments/haproxy-keepalived.md
+      - Strict synchronous replication: deployments/synchronous.md
+      - PgBouncer and pgBackRest: deployments/pgbouncer-pgbackrest.md
+      - TLS everywhere: deployments/tls.md
   - Operate:
       - Routine operations: operations.md
       - Troubleshooting: troubleshooting.md

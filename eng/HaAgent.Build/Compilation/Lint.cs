@@ -12,7 +12,8 @@ internal static class Lint
         "build.sh",
         ".ci/run",
         "tests/HaAgent.Testing/Patroni/unpack.sh",
-        .. Paths.GetSourceFiles("packaging/deb", "packaging/libexec").Where(IsShellScript),
+        "tests/HaAgent.EndToEnd.Tests/Examples/mount-disk.sh",
+        .. Paths.GetSourceFiles("packaging/deb", "packaging/examples", "packaging/libexec").Where(IsShellScript),
     ];
 
     public static async Task FormatAsync(CancellationToken cancellation)

@@ -29,15 +29,8 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         }
 
         // The examples are not in share/doc, because minimal installations omit that directory.
-        foreach (var example in Directory.GetFiles(Path.Join(Paths.Packaging, "examples")))
-        {
-            tree.AddFile($"{_usr}share/haagent/examples/{Path.GetFileName(example)}", example);
-        }
-
-        foreach (var file in Directory.GetFiles(Path.Join(Paths.Packaging, "monitoring")))
-        {
-            tree.AddFile($"{_usr}share/haagent/monitoring/{Path.GetFileName(file)}", file);
-        }
+        AddSharedFiles("examples");
+        AddSharedFiles("monitoring");
 
         var prefix = format == PackageFormat.Tar ? "/usr/local" : "/usr";
         tree.AddText($"{_usr}lib/systemd/system/haagent.service", SystemdUnits.CreateService(prefix));
@@ -71,6 +64,18 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         {
             tree.AddFile($"usr/share/doc/{CompatibilityPackage}/copyright", Path.Join(Paths.Root, "LICENSE"));
             AddDebianFiles(CompatibilityPackage, service: "patroni");
+        }
+    }
+
+    /// <summary>Adds a directory of <c>packaging</c>, with its subdirectories, to <c>share/haagent</c>.</summary>
+    private void AddSharedFiles(string directory)
+    {
+        foreach (
+            var file in Directory.GetFiles(Path.Join(Paths.Packaging, directory), "*", SearchOption.AllDirectories)
+        )
+        {
+            Action<string, string> add = Path.GetExtension(file) == ".sh" ? tree.AddExecutable : tree.AddFile;
+            add($"{_usr}share/haagent/{Path.GetRelativePath(Paths.Packaging, file)}", file);
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class TierVerbs
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
-        AddTests("end-to-end", after: ["newest-etcd", "package"], Suites.WithPackages(Suites.NativeEndToEnd));
+        Add("end-to-end", after: ["newest-etcd", "package"], TestEndToEndAsync);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
@@ -84,6 +84,18 @@ internal sealed class TierVerbs
 
     private Task TestMutantsAsync() =>
         new MutationRunner(idlePriority: true, _cancellation).RunAsync(names: [], _summary);
+
+    private async Task TestEndToEndAsync()
+    {
+        // The TLS example is written for PostgreSQL 18. Without that version, its test uses the installed one.
+        var suite = Suites.WithPackages(Suites.NativeEndToEnd);
+        if (await TryDownloadAsync("PostgreSQL 18", PostgresVersions.GetAsync(18, _cancellation)) is { } postgres)
+        {
+            suite = suite.WithVariable("HAAGENT_TEST_PG18_BIN", postgres.BinDirectory);
+        }
+
+        await _runner.RunAsync(suite);
+    }
 
     private async Task TestNewestPostgresAsync()
     {

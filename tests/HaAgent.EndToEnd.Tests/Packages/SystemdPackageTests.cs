@@ -1,3 +1,4 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
@@ -34,7 +35,7 @@ public sealed class SystemdPackageTests : IAsyncDisposable
     [Fact]
     public async Task DebKeepsPostgresRunning_FromInstallationToPurge()
     {
-        await _host.StartAsync();
+        await BootAsync();
         await _host.RunAsync("apt-get install --yes /packages/haagent_*_amd64.deb");
         await StartClusterAsync();
         await using (var writer = await StartWriterAsync())
@@ -66,7 +67,7 @@ public sealed class SystemdPackageTests : IAsyncDisposable
     [Fact(Explicit = true)]
     public async Task RpmKeepsPostgresRunning_FromInstallationToRemoval()
     {
-        await _host.StartAsync();
+        await BootAsync();
         await _host.RunAsync("rpm --install --nodeps /packages/haagent-*.x86_64.rpm");
         await StartClusterAsync();
         await using (var writer = await StartWriterAsync())
@@ -94,7 +95,7 @@ public sealed class SystemdPackageTests : IAsyncDisposable
     {
         const string Unpack =
             "tar --extract -f /packages/*-amd64.tar.gz --directory /usr/local --strip-components 1 --no-overwrite-dir";
-        await _host.StartAsync();
+        await BootAsync();
         await _host.RunAsync($"{Unpack}; mkdir /etc/haagent; systemctl daemon-reload");
         await StartClusterAsync();
         await using var writer = await StartWriterAsync();
@@ -102,6 +103,18 @@ public sealed class SystemdPackageTests : IAsyncDisposable
         await AssertBothRestartedAsync(await _host.RunAsync($"{Unpack}; /usr/local/libexec/haagent/restart-agents"));
         await AssertUninterruptedAsync(writer, before);
     }
+
+    /// <summary>
+    /// Boots a Debian system that has only a loopback network, and keeps all changes to its files in memory. The
+    /// packages are in its directory <c>/packages</c>. Skips the test without root or without the packages.
+    /// </summary>
+    private async Task BootAsync() =>
+        await _host.StartAsync([
+            $"--bind-ro={BuiltPackages.Directory}:/packages",
+            $"--directory={await DebianRoots.GetHostAsync()}",
+            "--volatile=overlay",
+            "--private-network",
+        ]);
 
     private async Task StartClusterAsync()
     {

@@ -33,18 +33,20 @@ internal static class TestArtifacts
     }
 
     /// <summary>Copies the log files of a cluster before its directory is deleted.</summary>
-    public static void SaveLogs(TestCluster cluster)
+    public static void SaveLogs(TestCluster cluster) =>
+        SaveLogs(cluster.Scope, cluster.RootDirectory, SearchOption.AllDirectories);
+
+    /// <summary>Copies the log files in <paramref name="source"/> to a directory with the given name.</summary>
+    public static void SaveLogs(string label, string source, SearchOption search)
     {
         var test = string.Concat((TestContext.Current.Test?.TestDisplayName ?? "test").Split('.')[^1].Take(100));
-        var target = Directory
-            .CreateDirectory(Path.Combine(OutputDirectory, test.Replace('/', '_'), cluster.Scope))
-            .FullName;
-        var logs = Directory.EnumerateFiles(cluster.RootDirectory, "*.log", SearchOption.AllDirectories);
+        var target = Directory.CreateDirectory(Path.Combine(OutputDirectory, test.Replace('/', '_'), label)).FullName;
+        var logs = Directory.EnumerateFiles(source, "*.log", search);
 
         // Skip empty files, because they may be named pipes and reading one would block.
         foreach (var log in logs.Where(file => new FileInfo(file).Length > 0))
         {
-            var name = Path.GetRelativePath(cluster.RootDirectory, log).Replace('/', '-');
+            var name = Path.GetRelativePath(source, log).Replace('/', '-');
             File.Copy(log, Path.Combine(target, name), overwrite: true);
         }
     }

@@ -33,10 +33,20 @@ public sealed class WriterWitness : IAsyncDisposable
     public const string CreateTableSql = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
 
     /// <param name="commitsLocally">See <see cref="ClusterOptions.WitnessCommitsLocally"/>.</param>
-    public static WriterWitness Start(IReadOnlyList<TestNode> nodes, bool commitsLocally = false)
+    public static WriterWitness Start(IReadOnlyList<TestNode> nodes, bool commitsLocally = false) =>
+        Start(
+            nodes.ToDictionary(node => node.Name, node => (Func<string>)(() => node.ConnectionString)),
+            commitsLocally
+        );
+
+    /// <param name="servers">For each node's name, a function that returns its current connection string.</param>
+    /// <param name="commitsLocally">See <see cref="ClusterOptions.WitnessCommitsLocally"/>.</param>
+    public static WriterWitness Start(IReadOnlyDictionary<string, Func<string>> servers, bool commitsLocally)
     {
         var witness = new WriterWitness(commitsLocally);
-        witness._writeLoops = Task.WhenAll(nodes.Select(node => Task.Run(() => witness.WriteUntilStoppedAsync(node))));
+        witness._writeLoops = Task.WhenAll(
+            servers.Select(server => Task.Run(() => witness.WriteUntilStoppedAsync(server.Key, server.Value)))
+        );
         return witness;
     }
 
@@ -124,21 +134,21 @@ public sealed class WriterWitness : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task WriteUntilStoppedAsync(TestNode node)
+    private async Task WriteUntilStoppedAsync(string node, Func<string> getConnectionString)
     {
         var options = _commitsLocally ? ";Options=-c synchronous_commit=local" : "";
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                await using var connection = new NpgsqlConnection(node.ConnectionString + options);
+                await using var connection = new NpgsqlConnection(getConnectionString() + options);
                 await connection.OpenAsync(_stop.Token);
                 await using var insert = new NpgsqlCommand(InsertSql, connection);
 
                 // A server that is shutting down may reject the last write and then close the connection.
                 while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
                 {
-                    await WriteOnceAsync(node.Name, insert);
+                    await WriteOnceAsync(node, insert);
                     await Task.Delay(WriteInterval, Clock, _stop.Token);
                 }
             }

@@ -20,6 +20,8 @@ public static class InstalledPrograms
 
     public static string Ip => Find("ip", package: "iproute2");
 
+    public static string Keepalived => Find("keepalived", package: "keepalived");
+
     public static string Mount => Find("mount", package: "mount");
 
     public static string OpenSsl => Find("openssl", package: "openssl");
@@ -35,6 +37,8 @@ public static class InstalledPrograms
     public static string Qemu => Find("qemu-system-x86_64", package: "qemu-system-x86");
 
     public static string SystemdAnalyze => Find("systemd-analyze", package: "systemd");
+
+    public static string SystemdNspawn => Find("systemd-nspawn", package: "systemd-container");
 
     public static string Wrk => Find("wrk", package: "wrk");
 

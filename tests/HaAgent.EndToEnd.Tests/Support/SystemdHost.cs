@@ -2,12 +2,9 @@ using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
-namespace HaAgent.EndToEnd.Tests.Packages;
+namespace HaAgent.EndToEnd.Tests.Support;
 
-/// <summary>
-/// A Debian system in which systemd is PID 1, started by systemd-nspawn. It has only a loopback network, and keeps all
-/// changes to its files in memory. The packages are in its directory <c>/packages</c>.
-/// </summary>
+/// <summary>A container in which systemd is PID 1, started by systemd-nspawn.</summary>
 internal sealed class SystemdHost : IAsyncDisposable
 {
     // Without systemd on the machine, systemd-nspawn uses the control group in which it was started.
@@ -20,8 +17,7 @@ internal sealed class SystemdHost : IAsyncDisposable
           done
         fi
         SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_LOCK=0 exec systemd-nspawn --boot --machine "$1" \
-          --directory "$2" --bind-ro "$3:/packages" --volatile=overlay --private-network --register=no "${unit[@]}" \
-          --console=passive --link-journal=no --resolv-conf=off --timezone=off
+          --register=no "${unit[@]}" --console=read-only --link-journal=no --resolv-conf=off --timezone=off "${@:2}"
         """;
 
     private const string RemoveControlGroups = """
@@ -37,15 +33,21 @@ internal sealed class SystemdHost : IAsyncDisposable
     private ChildProcess? _nspawn;
     private int _initPid;
 
-    /// <summary>Boots the system. Skips the test without root or without the packages.</summary>
-    public async Task StartAsync()
+    /// <summary>Boots the system. This requires root.</summary>
+    /// <param name="options">The options of systemd-nspawn that select the file system and the network.</param>
+    /// <param name="wrapper">A command prefix that prepares the file system, and then executes its arguments.</param>
+    /// <param name="logFile">The file to which the console is appended. The default is a temporary file.</param>
+    public async Task StartAsync(
+        IReadOnlyList<string> options,
+        IReadOnlyList<string>? wrapper = null,
+        string? logFile = null
+    )
     {
-        string[] arguments = ["-c", Boot, "bash", _name];
-        var packages = BuiltPackages.Directory;
         _nspawn = ChildProcess.Start(
-            new ChildProcessSpec("bash", [.. arguments, await DebianRoots.GetHostAsync(), packages])
+            new ChildProcessSpec("bash", ["-c", Boot, "bash", _name, .. options])
             {
-                LogFile = _directory.GetFilePath("nspawn.log"),
+                LogFile = logFile ?? _directory.GetFilePath("nspawn.log"),
+                Wrapper = wrapper ?? [],
                 Unprivileged = false,
             }
         );
@@ -85,6 +87,7 @@ internal sealed class SystemdHost : IAsyncDisposable
         }
     }
 
+    /// <summary>Kills all processes at once, as a power failure does.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_nspawn is not null)
@@ -96,7 +99,9 @@ internal sealed class SystemdHost : IAsyncDisposable
             }
 
             await _nspawn.DisposeAsync();
-            await BuiltPackages.RunScriptAsync(RemoveControlGroups, _name);
+            (
+                await CommandRunner.RunAsync("bash", ["-ec", RemoveControlGroups, "bash", _name], Timeout)
+            ).EnsureSuccess();
         }
 
         _directory.Dispose();

@@ -1,0 +1,61 @@
+namespace HaAgent.EndToEnd.Tests.Examples;
+
+/// <summary>Runs docs/deployments/pgbouncer-pgbackrest.md.</summary>
+public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-pgbackrest")
+{
+    [Fact]
+    public async Task ServesWritesAndRestores_ThroughUpgradeAndLossOfHostAndProxies()
+    {
+        await InstallAsync($"{FloatingAddress}:5000");
+        await Deployment.RunSectionAsync("Take the first backup");
+        await UpgradeAsync();
+        await ReinitializeFromBackupAsync();
+
+        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
+        await KillActiveProxyAsync();
+        await StopClientsAndAssertSafetyAsync();
+        await RestoreToPointInTimeAsync();
+    }
+
+    private async Task UpgradeAsync()
+    {
+        var oldLeader = await WaitUntilHealthyAsync();
+        var before = await oldLeader.QueryAsync("SELECT now()");
+
+        await Deployment.RunSectionAsync("Upgrade to a new minor version");
+
+        await WaitForCommitAsync();
+        Assert.NotSame(oldLeader, await WaitUntilHealthyAsync());
+        foreach (var server in Servers)
+        {
+            Assert.Equal("t", await server.QueryAsync($"SELECT pg_postmaster_start_time() > '{before}'"));
+        }
+    }
+
+    private async Task ReinitializeFromBackupAsync()
+    {
+        var leader = await WaitUntilHealthyAsync();
+        var replica = Servers.First(host => host != leader);
+
+        await leader.RunAsync($"haagentctl reinit demo {replica.Name} --force");
+
+        await replica.WaitForLogAsync("replica has been created using pgbackrest");
+    }
+
+    private async Task RestoreToPointInTimeAsync()
+    {
+        var leader = await WaitUntilHealthyAsync();
+        await leader.QueryAsync("SET ROLE app; CREATE TABLE orders AS SELECT 42 AS id");
+        var target = await leader.QueryAsync("SELECT now()");
+        await leader.QueryAsync("DROP TABLE orders");
+
+        await Deployment.RunSectionAsync("Restore the cluster to a point in time", $"TARGET='{target}'");
+
+        await WaitUntilHealthyAsync();
+        await Deployment.RunSectionAsync("Connect");
+        foreach (var server in Servers)
+        {
+            Assert.Equal("42", await server.QueryAsync("TABLE orders"));
+        }
+    }
+}
