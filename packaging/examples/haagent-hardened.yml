@@ -48,7 +48,6 @@ postgresql:
   connect_address: 10.0.0.1:5432
   data_dir: /var/lib/postgresql/15/batman
   bin_dir: /usr/lib/postgresql/15/bin
-  pgpass: /run/haagent/pgpass
   use_unix_socket: true
   authentication:
     superuser:
