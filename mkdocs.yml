@@ -63,6 +63,7 @@ nav:
       - Routine operations: operations.md
       - Troubleshooting: troubleshooting.md
       - Monitoring: monitoring.md
+      - Events and webhooks: events.md
       - Automatic failover: failover.md
       - Synchronous replication: synchronous-replication.md
       - Replication slots: replication-slots.md

@@ -1,3 +1,4 @@
+using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
@@ -83,10 +84,15 @@ internal static class CtlProgram
             globals.GetText(CommonOptions.DcsUrl) ?? NullIfEmpty(host.GetVariable("DCS_URL")),
             globals.Has(CommonOptions.Insecure)
         );
-        using var context = new CtlContext(host, options);
+        using var context = new CtlContext(host, options) { Reason = ReadReason(args) };
         await command.RunAsync(args, context, cancellationToken);
         return Success;
     }
+
+    private static string? ReadReason(ParsedArguments args) =>
+        args.GetText(CommonOptions.Reason) is var reason && reason?.Length > RequestOrigin.MaxReasonLength
+            ? throw new CtlException($"--reason must have at most {RequestOrigin.MaxReasonLength} characters.")
+            : NullIfEmpty(reason);
 
     private static string RenderGeneralHelp(CtlHost host, bool useColor) =>
         new HelpText(host.ProgramName, useColor).Render(

@@ -7,6 +7,7 @@ using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Core.Threading;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Postgres;
@@ -63,6 +64,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly IServiceRegistry? _serviceRegistry;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
+    private readonly EventRecorder _events;
     private readonly AlarmThread _alarms = new();
 
     // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
@@ -139,6 +141,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
+        _events = CreateEventRecorder();
         _rest = CreateRestService();
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
@@ -212,7 +215,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         await loopTask;
 
-        await DrainCallbacksAsync();
+        await Task.WhenAll(DrainCallbacksAsync(), _events.DrainAsync(_postgres.Latest.IsRunning));
         await _shutdown.CancelAsync();
         await nameCheckTask;
         _publishedStatus.Published -= OnPublished;
@@ -239,6 +242,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _log.Apply(reloaded.Log);
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
         _peers.ApplyOptions(reloaded.Ctl);
+        _events.ApplyOptions(reloaded.Events);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
@@ -288,6 +292,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         await _dcs.DisposeAsync();
         await _postgres.DisposeAsync();
         _postmasterOutput.Dispose();
+        _events.Dispose();
         _peers.Dispose();
         Status.Dispose();
 
@@ -325,6 +330,13 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return _options.Dcs.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
     }
 
+    private EventRecorder CreateEventRecorder()
+    {
+        var file = EventJournalFile.GetDefaultLocation(_options.Postgres, Environment.GetEnvironmentVariable("HOME"));
+        var site = new EventSite(_identity.Name, _identity.Scope, _options.Postgres.DataDirectory, file);
+        return new EventRecorder(_options.Events, site, _peers.GetAsync, Clock, _log.CreateLogger("HaAgent.Events"));
+    }
+
     private RestService CreateRestService()
     {
         var dependencies = new RestDependencies
@@ -335,6 +347,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Dcs = _dcs,
             Postgres = _postgres,
             RequestQueue = _requestQueue,
+            Events = _events,
             Clock = Clock,
             LoggerFactory = _log,
             LogQueueLength = () => _log.QueueLength,
@@ -384,6 +397,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Settings = _settings,
             StatusCache = _publishedStatus,
             Requests = _requestQueue,
+            Events = _events,
             Clock = Clock,
             AlarmClock = _alarms,
             Random = new Random(_random.Next()),

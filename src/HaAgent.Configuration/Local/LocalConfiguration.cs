@@ -128,7 +128,8 @@ public sealed class LocalConfiguration
             throw new ConfigurationException($"Node 'name' can't be set to '{SyncStandbyNamesSyntax.Placeholder}'");
         }
 
-        var resolved = SecretFiles.Resolve(root, SecretFiles.GetAgentSecretPaths(), environment, warnings);
+        var secrets = SecretFiles.GetAgentSecretPaths().Concat(SecretFiles.GetWebhookSecretPaths(root));
+        var resolved = SecretFiles.Resolve(root, secrets, environment, warnings);
         return new LocalConfiguration(path, environment, resolved, overlay.RecognizedNames, [.. warnings])
         {
             UnresolvedRoot = root,

@@ -84,6 +84,12 @@ public static class SecretFiles
         }
     }
 
+    /// <summary>Returns the dotted paths of the secrets in the list <c>haagent.webhooks</c>.</summary>
+    internal static IEnumerable<string> GetWebhookSecretPaths(JsonObject root) =>
+        (SettingTree.Find(root, "haagent.webhooks") as JsonArray ?? []).Select(
+            (_, index) => FormattableString.Invariant($"haagent.webhooks.{index}.secret")
+        );
+
     private static void ResolveSecret(
         JsonObject section,
         string sectionPath,

@@ -33,6 +33,7 @@ internal static class SettingTree
         "passw",
         "secret",
         "consul.token",
+        "webhooks",
         "auth",
         "command",
         "conninfo",
@@ -43,9 +44,13 @@ internal static class SettingTree
         "callbacks.",
     ];
 
-    /// <summary>Returns the value at a dotted path; null if it is missing or one of its parents is not a map.</summary>
-    public static JsonNode? Find(JsonObject root, string path) =>
-        path.Split('.').Aggregate((JsonNode?)root, (node, key) => (node as JsonObject)?[key]);
+    /// <summary>Returns the value at a dotted path, in which a number selects a list item; null if missing.</summary>
+    public static JsonNode? Find(JsonObject root, string path) => path.Split('.').Aggregate((JsonNode?)root, GetChild);
+
+    private static JsonNode? GetChild(JsonNode? node, string key) =>
+        node is JsonArray list && int.TryParse(key, CultureInfo.InvariantCulture, out var index)
+            ? list.ElementAtOrDefault(index)
+            : (node as JsonObject)?[key];
 
     /// <summary>
     /// Formats a value for an error message. If the value could contain a secret, only its type is shown.

@@ -32,6 +32,9 @@ public sealed record Member
     /// <summary>The Patroni version that the member reports; null if missing.</summary>
     public string? Version { get; init; }
 
+    /// <summary>Whether the record was written by HaAgent, as opposed to Patroni.</summary>
+    public bool RunsHaAgent { get; init; }
+
     public Tags Tags { get; init; } = Tags.None;
 
     /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Effects;
+using HaAgent.Core.Events;
 using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
@@ -41,6 +42,10 @@ internal sealed class Cycle(
     private bool _heartbeatDue;
     private bool _tickDue;
 
+    /// <summary>Derives the entries of the event journal; null if none are wanted.</summary>
+    public EventDetector? Events { get; } =
+        dependencies.Events is { } sink ? new EventDetector(sink, dependencies.Identity.Scope) : null;
+
     /// <summary>The view of the last iteration; null before the first one.</summary>
     public NodeView? LastView { get; private set; }
 
@@ -67,6 +72,9 @@ internal sealed class Cycle(
             ruleIds.Add(result.RuleId);
             loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, result, nextTick));
             loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
+            loop.Faults.Run("the event journal", () =>
+                Events?.Update(view, result, dependencies.StatusCache.Latest?.Problem)
+            );
             executor.Execute(view, result.Decision);
             if (result.Decision is Decision.Wait wait)
             {

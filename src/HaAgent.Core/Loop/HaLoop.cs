@@ -405,7 +405,9 @@ public sealed class HaLoop : IDisposable
     private void OnJobEnded(JobSpec spec, JobResult result, TimeSpan duration)
     {
         var settings = _node.State.Dcs.ShortTiming.ApplyTo(_dependencies.Settings.Current);
-        _node.Apply(new JobEnded(spec, result, settings, Now, duration));
+        var ended = new JobEnded(spec, result, settings, Now, duration);
+        _node.Apply(ended);
+        _cycle.Events?.OnJobEnded(ended);
         _dependencies.Postgres.RequestProbe();
     }
 

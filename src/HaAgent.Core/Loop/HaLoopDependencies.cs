@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
+using HaAgent.Core.Events;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
@@ -25,6 +26,9 @@ public sealed record HaLoopDependencies
     public required ISettingsSource Settings { get; init; }
     public required StatusCache StatusCache { get; init; }
     public required RequestQueue Requests { get; init; }
+
+    /// <summary>Receives the entries for the event journal; null if none are wanted.</summary>
+    public IEventSink? Events { get; init; }
 
     /// <summary>
     /// A monotonic clock that keeps running while the host is suspended: CLOCK_BOOTTIME, or virtual time in tests.

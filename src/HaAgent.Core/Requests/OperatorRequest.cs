@@ -9,6 +9,9 @@ public abstract record OperatorRequest
 {
     private OperatorRequest() { }
 
+    /// <summary>Who sent the request, and why.</summary>
+    public RequestOrigin Origin { get; init; } = RequestOrigin.Unknown;
+
     /// <summary>
     /// <c>POST /switchover</c>, or <c>POST /failover</c> that names a leader. A leader or candidate that the request
     /// omits is <see cref="NodeName.None"/>.

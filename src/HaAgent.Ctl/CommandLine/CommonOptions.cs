@@ -38,6 +38,12 @@ internal static class CommonOptions
         "Do not ask for confirmation at any point."
     );
 
+    public static readonly OptionSpec Reason = new(
+        ["--reason"],
+        OptionKind.Text,
+        "Record this reason in the event journal."
+    );
+
     public static readonly OptionSpec Format = new(["--format", "-f"], OptionKind.Choice, "Output format.", "FORMAT")
     {
         Choices = ["pretty", "tsv", "json", "yaml", "yml"],

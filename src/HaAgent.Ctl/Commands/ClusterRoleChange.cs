@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings.Dynamic;
@@ -10,6 +11,7 @@ using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
@@ -138,6 +140,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         var after = before.DeepClone().AsObject();
         MergePatch.Apply(after, patch);
         await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
+        await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after), cancellationToken);
         return await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version, cancellationToken) switch
         {
             WriteOutcome.Written => null,

@@ -10,6 +10,7 @@ internal static class CommandRegistry
         new DemoteClusterCommand(),
         new DsnCommand(),
         new EditConfigCommand(),
+        new EventsCommand(),
         new FailoverCommand(),
         new FlushCommand(),
         new HistoryCommand(),

@@ -42,7 +42,7 @@ internal sealed class DemoteClusterCommand : CtlCommand
             "demote-cluster",
             "Turn a cluster into a standby cluster.",
             [CommonOptions.OptionalCluster],
-            [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Help]
+            [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,

@@ -1,12 +1,14 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
@@ -57,6 +59,7 @@ internal sealed class EditConfigCommand : CtlCommand
                 ApplyFile,
                 ReplaceFile,
                 CommonOptions.Force,
+                CommonOptions.Reason,
                 CommonOptions.Help,
             ]
         )
@@ -114,6 +117,7 @@ internal sealed class EditConfigCommand : CtlCommand
 
         if (await ConfirmWriteAsync(context, args, cancellationToken))
         {
+            await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after), cancellationToken);
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Config,
                 JsonText.Compact(after),

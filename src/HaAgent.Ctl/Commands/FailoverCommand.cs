@@ -13,7 +13,13 @@ internal sealed class FailoverCommand : CtlCommand
             "failover",
             "Fail over to a given member, even if there is no leader.",
             [CommonOptions.OptionalCluster],
-            [CommonOptions.Group, LeaderChange.CandidateOption, CommonOptions.Force, CommonOptions.Help]
+            [
+                CommonOptions.Group,
+                LeaderChange.CandidateOption,
+                CommonOptions.Force,
+                CommonOptions.Reason,
+                CommonOptions.Help,
+            ]
         )
         {
             Topic = CommandTopic.Leadership,

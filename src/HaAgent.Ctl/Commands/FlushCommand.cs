@@ -23,7 +23,7 @@ internal sealed class FlushCommand : CtlCommand
             "flush",
             "Cancel scheduled restarts or a scheduled switchover.",
             [CommonOptions.Cluster, CommonOptions.Members, Target],
-            [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
+            [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,

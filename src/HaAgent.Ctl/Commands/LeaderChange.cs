@@ -2,11 +2,13 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Events;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
@@ -161,6 +163,11 @@ internal sealed class LeaderChange : IAsyncDisposable
         var member = Cluster.LeaderMember
             ?? Cluster.FindMember(new NodeName(candidate ?? ""))
             ?? throw new CtlException("This cluster has no leader");
+        if (!member.RunsHaAgent)
+        {
+            await AnnounceAsync(cancellationToken);
+        }
+
         switch (await PostAsync(member, body, cancellationToken))
         {
             case MemberApiResult.Responded { StatusCode: 200 or 202 } accepted:
@@ -178,6 +185,7 @@ internal sealed class LeaderChange : IAsyncDisposable
                 );
             case MemberApiResult.Unreachable(var reason):
                 Context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
+                await (member.RunsHaAgent ? AnnounceAsync(cancellationToken) : Task.CompletedTask);
                 await WriteFailoverKeyAsync(leader, candidate, scheduledAt, cancellationToken);
                 break;
         }
@@ -192,6 +200,14 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// change before responding, and this timeout is 30 s longer.
     /// </summary>
     private TimeSpan RequestTimeout => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
+
+    private Task AnnounceAsync(CancellationToken cancellationToken) =>
+        ChangeAnnouncement.SendAsync(
+            Context,
+            Cluster,
+            RequestSubjects.ForLeaderChange(Cluster.LeaderName),
+            cancellationToken
+        );
 
     private JsonObject BuildRequestBody(Member? leader, string? candidate, DateTimeOffset? scheduledAt)
     {

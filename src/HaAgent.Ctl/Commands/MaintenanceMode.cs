@@ -1,9 +1,12 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
+using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
@@ -71,6 +74,18 @@ internal static class MaintenanceMode
         {
             // Like patronictl, resume by removing the pause setting (null) instead of storing false.
             var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
+            if (!member.RunsHaAgent && cluster.Config is { } stored)
+            {
+                var after = StoredConfig.Parse(stored);
+                MergePatch.Apply(after, body);
+                await ChangeAnnouncement.SendAsync(
+                    context,
+                    cluster,
+                    RequestSubjects.ForConfig(after),
+                    cancellationToken
+                );
+            }
+
             var response = await context.Api.SendAsync(
                 HttpMethod.Patch,
                 member,

@@ -11,7 +11,7 @@ internal sealed class PauseCommand : CtlCommand
             "pause",
             "Disable automatic failover.",
             [CommonOptions.OptionalCluster],
-            [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Help]
+            [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,

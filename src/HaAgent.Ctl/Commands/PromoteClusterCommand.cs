@@ -18,7 +18,7 @@ internal sealed class PromoteClusterCommand : CtlCommand
             "promote-cluster",
             "Promote a standby cluster so that it accepts writes.",
             [CommonOptions.OptionalCluster],
-            [AcceptDataLoss, CommonOptions.Force, CommonOptions.Help]
+            [AcceptDataLoss, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,

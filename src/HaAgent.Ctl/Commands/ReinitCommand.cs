@@ -36,7 +36,7 @@ internal sealed class ReinitCommand : CtlCommand
             "reinit",
             "Reinitialize replicas from a new base backup.",
             [CommonOptions.Cluster, CommonOptions.Members],
-            [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Help]
+            [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,

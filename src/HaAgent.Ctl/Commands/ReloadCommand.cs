@@ -15,7 +15,7 @@ internal sealed class ReloadCommand : CtlCommand
             "reload",
             "Reload the local configuration of members.",
             [CommonOptions.Cluster, CommonOptions.Members],
-            [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
+            [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,

@@ -60,6 +60,7 @@ internal sealed class RestartCommand : CtlCommand
                 Pending,
                 Timeout,
                 CommonOptions.Force,
+                CommonOptions.Reason,
                 CommonOptions.Help,
             ]
         )

@@ -11,7 +11,7 @@ internal sealed class ResumeCommand : CtlCommand
             "resume",
             "Resume automatic failover.",
             [CommonOptions.OptionalCluster],
-            [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Help]
+            [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,

@@ -43,6 +43,7 @@ internal sealed class SwitchoverCommand : CtlCommand
                 Scheduled,
                 AllowSlotLoss,
                 CommonOptions.Force,
+                CommonOptions.Reason,
                 CommonOptions.Help,
             ]
         )

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Requests;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Interaction;
@@ -39,6 +40,10 @@ internal sealed class CtlContext : IDisposable
 
     /// <summary>Returns the value of an environment variable, or null if it is not set.</summary>
     public Func<string, string?> GetVariable { get; }
+
+    /// <summary>The value of <c>--reason</c>; null if the option is absent.</summary>
+    public string? Reason { get; init; }
+
     public CtlLog Log { get; }
     public Prompter Prompts { get; }
     public InterruptHandler Interrupts { get; }
@@ -54,6 +59,7 @@ internal sealed class CtlContext : IDisposable
         _api ??= new MemberApi(Settings.ReadTls(), Clock)
         {
             Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
+            Origin = new RequestOrigin(GetOperatorName(), Address: null, Reason),
         };
 
     public ClusterDcs OpenDcs(string clusterName) =>
@@ -79,6 +85,15 @@ internal sealed class CtlContext : IDisposable
     }
 
     public void Dispose() => _api?.Dispose();
+
+    /// <summary>
+    /// Prefers the user who ran <c>sudo</c> to the account, such as postgres, that many operators share.
+    /// </summary>
+    private string GetOperatorName() =>
+        ((string[])["HAAGENTCTL_OPERATOR", "SUDO_USER", "USER"])
+            .Select(GetVariable)
+            .FirstOrDefault(name => !string.IsNullOrEmpty(name))
+        ?? Environment.UserName;
 }
 
 /// <summary>The program's external dependencies, which tests replace.</summary>

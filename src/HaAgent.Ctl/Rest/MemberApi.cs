@@ -7,6 +7,7 @@ using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
 using Polly;
 using Polly.Retry;
@@ -55,6 +56,9 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
 
     /// <summary>The REST API credentials. They are loaded by the first request that needs them.</summary>
     public Lazy<BasicCredentials?> Credentials { get; init; } = new(settings.Authentication);
+
+    /// <summary>The operator and the reason, which accompany each state-changing request.</summary>
+    public RequestOrigin Origin { get; init; } = RequestOrigin.Unknown;
 
     /// <summary>Sends a request to a member. Network errors and timeouts are returned, not thrown.</summary>
     /// <param name="endpoint">
@@ -148,6 +152,12 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
             request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());
         }
 
+        if (CtlOptions.NeedsCredentials(method))
+        {
+            AddEncodedHeader(request, RequestOrigin.OperatorHeader, Origin.Operator);
+            AddEncodedHeader(request, RequestOrigin.ReasonHeader, Origin.Reason);
+        }
+
         if (body is not null)
         {
             request.Content = new StringContent(JsonText.Compact(body), Encoding.UTF8, "application/json");
@@ -156,12 +166,20 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         return request;
     }
 
+    private static void AddEncodedHeader(HttpRequestMessage request, string name, string? value)
+    {
+        if (value is not null)
+        {
+            request.Headers.Add(name, Uri.EscapeDataString(value));
+        }
+    }
+
     private BasicCredentials? GetCredentials(HttpMethod method) =>
         CtlOptions.NeedsCredentials(method) ? Credentials.Value : null;
 
     private static Uri? BuildUrl(Member member, string endpoint) =>
         Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var published) && published.Scheme is "http" or "https"
-            ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
+            ? new Uri(new UriBuilder(published.Scheme, published.Host, published.Port).Uri, endpoint)
             : null;
 
     /// <summary>Returns whether the failure proves that the request was not sent.</summary>

@@ -6,6 +6,7 @@ using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Events;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.ProcessOptions;
@@ -19,6 +20,8 @@ internal sealed record AgentOptions
     public required RestApiOptions Rest { get; init; }
     public required CtlOptions Ctl { get; init; }
     public required LogOptions Log { get; init; }
+
+    public required EventOptions Events { get; init; }
     public required BootstrapOptions Bootstrap { get; init; }
     public required string RunDirectory { get; init; }
     public required bool IsGuardEnabled { get; init; }
@@ -41,6 +44,7 @@ internal sealed record AgentOptions
             Rest = rest,
             Ctl = CtlOptions.Read(root),
             Log = LogOptions.Read(root),
+            Events = ReadEvents(root),
             Bootstrap = BootstrapOptions.Read(root),
             RunDirectory = runDirectory,
             IsGuardEnabled = ReadGuardEnabled(root),
@@ -63,6 +67,7 @@ internal sealed record AgentOptions
             Rest = RestApiOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),
+            Events = ReadEvents(local.Root),
             Watchdog = WatchdogOptions.Read(local.Root),
         };
 
@@ -74,6 +79,18 @@ internal sealed record AgentOptions
             var node => ValueParsers.ParseBool(node)
                 ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
         };
+
+    /// <summary>Reads the settings of the journal and the webhooks, and checks the webhooks' CA files.</summary>
+    internal static EventOptions ReadEvents(JsonObject root)
+    {
+        var options = EventOptions.Read(root);
+        foreach (var webhook in options.Webhooks)
+        {
+            _ = WebhookSender.CreateTlsOptions(webhook);
+        }
+
+        return options;
+    }
 
     private static LocalConfiguration ValidateForReload(LocalConfiguration local)
     {

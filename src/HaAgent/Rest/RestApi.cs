@@ -6,6 +6,7 @@ using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Core.Status;
+using HaAgent.Events;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
@@ -25,6 +26,9 @@ internal sealed record RestDependencies
     public required IDcs Dcs { get; init; }
     public required IPostgresServer Postgres { get; init; }
     public required RequestQueue RequestQueue { get; init; }
+
+    /// <summary>The source of <c>/events</c>; null to treat that path like any unknown one.</summary>
+    public EventRecorder? Events { get; init; }
     public required TimeProvider Clock { get; init; }
     public required ILoggerFactory LoggerFactory { get; init; }
 
@@ -234,6 +238,7 @@ internal sealed class RestApi : IAsyncDisposable
         var restarts = new RestartEndpoints(dispatcher, statusCache, clock);
         return new RestRouter(status, config, operators, restarts, failsafe, _logger)
         {
+            Events = dependencies.Events is { } recorder ? new EventEndpoints(recorder) : null,
             Wal = new WalEndpoint(dcs, dependencies.Postgres),
         };
 

@@ -11,6 +11,7 @@ internal static class StartupOnlySettings
         "name",
         "scope",
         "namespace",
+        "haagent.events.file",
         "haagent.guard",
         "haagent.run_dir",
         "postgresql.data_dir",

@@ -65,6 +65,7 @@ internal static class StartupDryRun
 
         var isDcsValid = errors.Count == 0;
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
+        ReadCollectingErrors(local.Root, AgentOptions.ReadEvents, errors);
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
         {
             errors.Add(new ConfigurationException(rejected.Problem));

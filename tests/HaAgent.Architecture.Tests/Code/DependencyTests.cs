@@ -68,14 +68,13 @@ public class DependencyTests
 
     /// <summary>A generic retry could repeat a lease renewal or a promotion after its deadline.</summary>
     [Fact]
-    public void OnlyTheCliUsesPolly() =>
+    public void OnlyTheCliAndWebhooksUsePolly() =>
         Assert.Equal(
-            ["HaAgent.Ctl"],
-            Allowed.Keys.Where(project =>
-                Repository
-                    .References(project, "PackageReference")
-                    .Any(package => package.StartsWith("Polly", StringComparison.Ordinal))
-            )
+            ["src/HaAgent/Events/WebhookSender.cs"],
+            SourceFile
+                .All.Where(file => file is { IsProduct: true, Project: not "HaAgent.Ctl" })
+                .Where(file => file.Text.Contains("using Polly", StringComparison.Ordinal))
+                .Select(file => file.Path)
         );
 
     [Fact]

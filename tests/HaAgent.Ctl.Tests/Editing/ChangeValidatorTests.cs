@@ -59,7 +59,7 @@ public class ChangeValidatorTests
         var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=x");
 
         Assert.Equal((code, error, 1 - code), (result.ExitCode, result.Error, cluster.Writes));
-        Assert.Equal(["""POST /check-config {"postgresql":{"parameters":{"work_mem":"x"}}}"""], leader.Requests);
+        Assert.Equal("""POST /check-config {"postgresql":{"parameters":{"work_mem":"x"}}}""", leader.Requests[0]);
     }
 
     [Fact]

@@ -139,6 +139,7 @@ public static class MemberRecord
             Role = WireFormat.ParseRole(record.GetText("role")),
             RoleText = record.GetText("role"),
             Version = record.GetText("version"),
+            RunsHaAgent = GetExtensionFields(record) is not null,
             Tags = record.GetField("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
             Position = record.GetLsn("xlog_location"),
             ReceiveLsn = record.GetLsn("receive_lsn"),

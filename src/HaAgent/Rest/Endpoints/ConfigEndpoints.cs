@@ -23,6 +23,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     public async ValueTask<HttpReply> PatchAsync(
         JsonElement body,
         ConfigAccess access,
+        Action<JsonObject> beforeWrite,
         CancellationToken cancellationToken
     )
     {
@@ -60,6 +61,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
                 merged["pause"] = false;
             }
 
+            beforeWrite(merged);
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Config,
                 JsonText.Compact(merged),
@@ -87,6 +89,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     public async ValueTask<HttpReply> PutAsync(
         JsonElement body,
         ConfigAccess access,
+        Action<JsonObject> beforeWrite,
         CancellationToken cancellationToken
     )
     {
@@ -114,6 +117,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
 
         if (stored is null || !JsonNode.DeepEquals(stored, proposed))
         {
+            beforeWrite(proposed);
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Config,
                 JsonText.Compact(proposed),

@@ -22,8 +22,8 @@ internal sealed class OperatorEndpoints(
     ILogger logger
 )
 {
-    public HttpReply Reload() =>
-        dispatcher.TryPost(new OperatorRequest.Reload())
+    public HttpReply Reload(RequestOrigin origin) =>
+        dispatcher.TryPost(new OperatorRequest.Reload { Origin = origin })
             ? HttpReply.Text(202, "reload scheduled")
             : OperatorRequestDispatcher.QueueFullResponse();
 
@@ -47,7 +47,7 @@ internal sealed class OperatorEndpoints(
 
         return parsed.Request is null
             ? HttpReply.Text(parsed.Code, parsed.Text)
-            : await WaitForOutcomeAsync(parsed.Request, request.StoppingToken);
+            : await WaitForOutcomeAsync(parsed.Request with { Origin = request.GetOrigin() }, request.StoppingToken);
     }
 
     /// <summary>

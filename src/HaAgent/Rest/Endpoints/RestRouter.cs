@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Events;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
@@ -26,6 +28,8 @@ internal sealed class RestRouter(
 
     public required WalEndpoint Wal { get; init; }
 
+    public required EventEndpoints? Events { get; init; }
+
     /// <summary>
     /// Replaces the access rules. State-changing requests are rejected until the first call of this method.
     /// </summary>
@@ -47,6 +51,7 @@ internal sealed class RestRouter(
             "patroni" => status.GetStatusAsync(),
             "cluster" => status.GetClusterAsync(),
             "history" => status.GetHistoryAsync(),
+            "events" when Events is not null => ValueTask.FromResult(Events.Get(target)),
             "config" when _access is { } access => status.GetConfigAsync(access.GetConfigAccess(request)),
             "metrics" => ValueTask.FromResult(status.GetMetrics()),
             "failsafe" => ValueTask.FromResult(status.GetFailsafe()),
@@ -58,7 +63,7 @@ internal sealed class RestRouter(
         var (method, endpoint) = (request.Method, request.Target.FirstSegment);
         var isKnown = (method, endpoint) switch
         {
-            ("PUT" or "PATCH", "config") => true,
+            ("PUT" or "PATCH", "config") or ("POST", "events") => true,
             ("DELETE", "restart" or "switchover") => true,
             ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
             ("POST", "check-promotion" or "check-config") => true,
@@ -99,15 +104,16 @@ internal sealed class RestRouter(
         {
             ("PATCH", _) => await PatchConfigAsync(request, access.GetConfigAccess(request)),
             ("PUT", _) => await PutConfigAsync(request, access.GetConfigAccess(request)),
-            ("DELETE", "switchover") => await operators.CancelSwitchoverAsync(request.StoppingToken),
-            ("DELETE", "restart") => await restarts.CancelAsync(request.StoppingToken),
+            ("DELETE", "switchover") => await CancelSwitchoverAsync(request),
+            ("DELETE", "restart") => await restarts.CancelAsync(request),
             (_, "restart") => await restarts.RestartAsync(request),
             (_, "reinitialize") => await restarts.ReinitializeAsync(request),
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true),
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.StoppingToken),
             (_, "check-config") => await CheckConfigAsync(request, access.GetConfigAccess(request)),
-            (_, "reload") => operators.Reload(),
+            (_, "reload") => operators.Reload(request.GetOrigin()),
+            (_, "events") when Events is not null => await Events.NoteAsync(request),
             // As in Patroni on Linux, the request is acknowledged but has no effect. Patroni acts on it only on
             // Windows.
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),
@@ -116,11 +122,30 @@ internal sealed class RestRouter(
             _ => HttpReply.Unsupported(method),
         };
 
+    private async ValueTask<HttpReply> CancelSwitchoverAsync(RestRequest request)
+    {
+        var reply = await operators.CancelSwitchoverAsync(request.StoppingToken);
+        if (reply.Code == 200)
+        {
+            Events?.Recorder.RecordRequest("the scheduled switchover was canceled", request.GetOrigin());
+        }
+
+        return reply;
+    }
+
+    /// <summary>Returns the action that attributes a new dynamic configuration to the client.</summary>
+    private Action<JsonObject> NoteConfigChange(RestRequest request) =>
+        document => Events?.Recorder.NoteRequest(RequestSubjects.ForConfig(document), request.GetOrigin());
+
     private ValueTask<HttpReply> PatchConfigAsync(RestRequest request, ConfigAccess access) =>
-        WithBodyAsync(request, (body, cancellationToken) => config.PatchAsync(body, access, cancellationToken));
+        WithBodyAsync(request, (body, cancellationToken) =>
+            config.PatchAsync(body, access, NoteConfigChange(request), cancellationToken)
+        );
 
     private ValueTask<HttpReply> PutConfigAsync(RestRequest request, ConfigAccess access) =>
-        WithBodyAsync(request, (body, cancellationToken) => config.PutAsync(body, access, cancellationToken));
+        WithBodyAsync(request, (body, cancellationToken) =>
+            config.PutAsync(body, access, NoteConfigChange(request), cancellationToken)
+        );
 
     private ValueTask<HttpReply> CheckConfigAsync(RestRequest request, ConfigAccess access) =>
         WithBodyAsync(request, (body, _) => config.Validator.CheckAsync(body, access));

@@ -31,20 +31,23 @@ internal sealed class RestartEndpoints(
         var parsed = RestartRequestParser.Parse(body, isPaused, clock.GetUtcNow());
         return parsed.Request is null
             ? HttpReply.Text(parsed.Code, parsed.Text)
-            : await dispatcher.SendAsync(parsed.Request, timeout: null, request.StoppingToken);
+            : await SendAsync(parsed.Request, request);
     }
 
     /// <summary><c>DELETE /restart</c>: cancels a scheduled restart.</summary>
-    public ValueTask<HttpReply> CancelAsync(CancellationToken cancellationToken) =>
-        dispatcher.SendAsync(new OperatorRequest.CancelRestart(), timeout: null, cancellationToken);
+    public ValueTask<HttpReply> CancelAsync(RestRequest request) =>
+        SendAsync(new OperatorRequest.CancelRestart(), request);
 
     /// <summary><c>POST /reinitialize</c>. Responds as soon as the reinitialization has started.</summary>
     public async ValueTask<HttpReply> ReinitializeAsync(RestRequest request)
     {
         var (body, refusal) = await RequestBody.ReadOptionalAsync(request);
         var reinitialize = new OperatorRequest.Reinitialize(IsFlagSet(body, "force"), IsFlagSet(body, "from_leader"));
-        return refusal ?? await dispatcher.SendAsync(reinitialize, timeout: null, request.StoppingToken);
+        return refusal ?? await SendAsync(reinitialize, request);
     }
+
+    private ValueTask<HttpReply> SendAsync(OperatorRequest action, RestRequest request) =>
+        dispatcher.SendAsync(action with { Origin = request.GetOrigin() }, timeout: null, request.StoppingToken);
 
     private static bool IsFlagSet(JsonElement? body, string name) =>
         body is not null

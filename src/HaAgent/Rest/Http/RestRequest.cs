@@ -1,4 +1,7 @@
 using System.Net;
+using System.Text;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Requests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -34,6 +37,22 @@ internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget tar
 
     /// <inheritdoc cref="HttpConnection.StoppingToken"/>
     public CancellationToken StoppingToken => connection.StoppingToken;
+
+    /// <summary>Returns the client's address, and the operator and the reason that the headers state.</summary>
+    public RequestOrigin GetOrigin() =>
+        new(
+            DecodeHeader(RequestOrigin.OperatorHeader, PrintableText.ExcerptLength),
+            RemoteAddress?.ToString(),
+            DecodeHeader(RequestOrigin.ReasonHeader, RequestOrigin.MaxReasonLength)
+        );
+
+    private string? DecodeHeader(string name, int maxLength) =>
+        GetHeader(name) is { Length: > 0 } value
+            ? PrintableText.Excerpt(
+                Uri.UnescapeDataString(Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(value))),
+                maxLength
+            )
+            : null;
 
     /// <summary>Reads the whole body.</summary>
     /// <returns>Null if the content length is missing or exceeds <see cref="MaxBodyBytes"/>.</returns>

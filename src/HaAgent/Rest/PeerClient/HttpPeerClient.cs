@@ -211,6 +211,35 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         e is HttpRequestException or SocketException or IOException or OperationCanceledException;
 
     /// <summary>Returns the member's REST API URL, or null if it is not an absolute HTTP or HTTPS URL.</summary>
+    /// <summary>Sends a GET request for a path without the leading slash. Network errors are not thrown.</summary>
+    /// <returns>The body, whatever the status code; or else the reason why there is none.</returns>
+    public async Task<(string? Body, PeerFailure? Failure)> GetAsync(Member member, string path, TimeSpan timeout)
+    {
+        if (ParseApiUrl(new PeerAddress(member.Name, member.ApiUrl ?? "")) is not { } url)
+        {
+            return default;
+        }
+
+        using var deadline = new CancellationTokenSource(timeout, _clock);
+        try
+        {
+            using var response = await _client
+                .SendAsync(HttpMethod.Get, new Uri(url, "/" + path), deadline.Token)
+                .ConfigureAwait(false);
+            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
+            return (Encoding.UTF8.GetString(body), null);
+        }
+        catch (Exception e) when (PeerTlsException.Find(e) is not null)
+        {
+            return (null, PeerFailure.TlsFailed);
+        }
+        catch (Exception e) when (IsRequestFailure(e))
+        {
+            var isRefused = e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+            return (null, isRefused ? PeerFailure.Refused : PeerFailure.TimedOut);
+        }
+    }
+
     private static Uri? ParseApiUrl(PeerAddress peer) =>
         Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 

@@ -1,0 +1,247 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Prompts;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>events</c>: prints the merged journals of the members.</summary>
+internal sealed partial class EventsCommand : CtlCommand
+{
+    private const int DefaultLimit = 100;
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MemberListInterval = TimeSpan.FromSeconds(5);
+
+    private static readonly OptionSpec Since = new(
+        ["--since"],
+        OptionKind.Text,
+        "Show the events since this time (e.g. ISO 8601), or within this period (e.g. 30s, 15m, 2h, 7d).",
+        "TIME"
+    );
+
+    private static readonly OptionSpec Limit = new(
+        ["--limit", "-n"],
+        OptionKind.Integer,
+        "Show only this many of the last events. The default is 100, or all with --since.",
+        "COUNT"
+    );
+
+    private static readonly OptionSpec Kind = new(
+        ["--kind"],
+        OptionKind.Choice,
+        "Show only events of this kind. Can be repeated.",
+        "KIND"
+    )
+    {
+        Choices = [.. EventKinds.All],
+    };
+
+    private static readonly OptionSpec Follow = new(["--follow"], OptionKind.Flag, "Keep printing new events.");
+
+    private static readonly OptionSpec Format = CommonOptions.Format with { Choices = ["pretty", "json"] };
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "events",
+            "Show what has happened in the cluster, and why.",
+            [CommonOptions.OptionalCluster],
+            [Since, Limit, Kind, Follow, Format, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Inspection,
+            Details =
+            [
+                "Merges the journals of the members, oldest event first. Each event names its initiator in brackets. "
+                    + "A leader change also shows its cause, and the phases of the gap in writes.",
+                "Members whose events are missing are reported on stderr. The exit status is 1 only if no member "
+                    + "returns a journal. The JSON format is an array or, with --follow, one object per line.",
+            ],
+            Examples =
+            [
+                new CommandExample("events batman --since 2h", "Show the events of the last two hours."),
+                new CommandExample("events --kind leader_change -n 1", "Show the last leader change."),
+                new CommandExample("events --follow -f json", "Print new events as they happen, as JSON."),
+            ],
+        };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    {
+        var since = ParseSince(args.GetText(Since), context.Clock);
+        var limit = args.GetNumber(Limit) ?? (args.Has(Since) ? int.MaxValue : DefaultLimit);
+        if (limit < 0)
+        {
+            throw new CtlException("--limit must not be negative.");
+        }
+
+        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(name);
+        var feed = new EventFeed(context.Api, context.Log, context.Clock);
+        feed.AddMembers(await FindMembersAsync(context, dcs, name, cancellationToken));
+        var all = await feed.ReadAsync(Timeout.InfiniteTimeSpan, cancellationToken);
+        if (!feed.HasAnyResponse && !args.Has(Follow))
+        {
+            throw new CtlException(
+                $"No member of cluster {name} has returned a journal. Check that its agents are running."
+            );
+        }
+
+        var events = Select(all).TakeLast((int)Math.Min(limit, int.MaxValue)).ToList();
+        foreach (
+            var absent in events
+                .Select(entry => entry.PreviousLeader ?? entry.Member)
+                .Distinct()
+                .Where(member => !feed.Contains(member))
+        )
+        {
+            context.Log.Warning($"Member {absent}: its own events are missing, because it has left the cluster");
+        }
+
+        Print(context, args, events);
+        if (args.Has(Follow))
+        {
+            await FollowAsync(context, dcs, feed, batch => Print(context, args, [.. Select(batch)]), cancellationToken);
+        }
+
+        IEnumerable<ClusterEvent> Select(ImmutableArray<ClusterEvent> batch) =>
+            batch.Where(entry => entry.Time >= since && (!args.Has(Kind) || args.GetAll(Kind).Contains(entry.Kind)));
+    }
+
+    private static async Task<IEnumerable<Member>> FindMembersAsync(
+        CtlContext context,
+        ClusterDcs dcs,
+        string name,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return (await dcs.ReadAsync(cancellationToken)).Members;
+        }
+        catch (CtlException failure) when (name == context.Settings.Scope && FindLocalApiUrl(context) is { } url)
+        {
+            context.Log.Warning($"{failure.Message} Using the members that the local agent last saw.");
+            return
+            [
+                new Member
+                {
+                    Name = new NodeName(url),
+                    ApiUrl = url,
+                    RunsHaAgent = true,
+                },
+            ];
+        }
+    }
+
+    private static string? FindLocalApiUrl(CtlContext context)
+    {
+        var section = context.Settings.Configuration["restapi"] as JsonObject;
+        var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
+        var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
+        return address is null ? null : $"{scheme}://{address}/patroni";
+    }
+
+    /// <summary>Prints new events until the operator interrupts the command. A slow DCS does not delay them.</summary>
+    private static async Task FollowAsync(
+        CtlContext context,
+        ClusterDcs dcs,
+        EventFeed feed,
+        Action<ImmutableArray<ClusterEvent>> print,
+        CancellationToken cancellationToken
+    )
+    {
+        var memberList = ReadMembersLaterAsync(context, dcs, cancellationToken);
+        while (true)
+        {
+            await context.Terminal.Out.FlushAsync(cancellationToken);
+            await Task.Delay(FollowInterval, context.Clock, cancellationToken);
+            if (memberList.IsCompleted)
+            {
+                feed.AddMembers(await memberList);
+                memberList = ReadMembersLaterAsync(context, dcs, cancellationToken);
+            }
+
+            print(await feed.ReadAsync(FollowInterval, cancellationToken));
+        }
+    }
+
+    private static async Task<ImmutableArray<Member>> ReadMembersLaterAsync(
+        CtlContext context,
+        ClusterDcs dcs,
+        CancellationToken cancellationToken
+    )
+    {
+        await Task.Delay(MemberListInterval, context.Clock, cancellationToken);
+        try
+        {
+            return (await dcs.ReadAsync(cancellationToken)).Members;
+        }
+        catch (CtlException)
+        {
+            return []; // The known members report the outage as an event.
+        }
+    }
+
+    private static void Print(CtlContext context, ParsedArguments args, List<ClusterEvent> events)
+    {
+        if (args.GetText(Format) != "json")
+        {
+            var width = events.Select(entry => entry.Member.Length).DefaultIfEmpty().Max();
+            events.ForEach(entry =>
+                context.Terminal.Out.Write(EventText.Render(entry, width, context.Clock.LocalTimeZone))
+            );
+            return;
+        }
+
+        var objects = events.Select(entry => JsonSerializer.SerializeToNode(entry, EventJson.Default.ClusterEvent));
+        foreach (var document in args.Has(Follow) ? objects : [new JsonArray([.. objects])])
+        {
+            context.Terminal.WriteLine(JsonText.Spaced(document));
+        }
+    }
+
+    /// <exception cref="CtlException">The text is neither a period nor a time.</exception>
+    private static DateTimeOffset ParseSince(string? text, TimeProvider clock)
+    {
+        if (text is null)
+        {
+            return DateTimeOffset.MinValue;
+        }
+
+        if (Period().Match(text) is { Success: true } period)
+        {
+            var unit = period.Groups["unit"].Value[0] switch
+            {
+                's' => TimeSpan.FromSeconds(1),
+                'm' => TimeSpan.FromMinutes(1),
+                'h' => TimeSpan.FromHours(1),
+                _ => TimeSpan.FromDays(1),
+            };
+            return clock.GetUtcNow() - (unit * int.Parse(period.Groups["count"].Value, CultureInfo.InvariantCulture));
+        }
+
+        try
+        {
+            return ScheduleText.Parse(text, clock) ?? clock.GetUtcNow();
+        }
+        catch (CtlException)
+        {
+            throw new CtlException(
+                $"--since {PrintableText.Excerpt(text)} is neither a period, such as 15m or 2h, nor a time, such as 2030-01-01T03:00."
+            );
+        }
+    }
+
+    [GeneratedRegex(@"\A(?<count>[0-9]{1,5}) ?(?<unit>s|m|min|h|d|(second|minute|hour|day)s?)( ago)?\z")]
+    private static partial Regex Period();
+}

@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
+using HaAgent.Core.Formats;
+using HaAgent.Ctl.Interaction;
+using HaAgent.Ctl.Rest;
+
+namespace HaAgent.Ctl.Events;
+
+/// <summary>Reads the journals of the members, and returns each event once. Warns of whatever is missing.</summary>
+internal sealed class EventFeed(MemberApi api, CtlLog log, TimeProvider clock)
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Dictionary<string, Source> _sources = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _seenIds = new(StringComparer.Ordinal);
+
+    /// <summary>Whether any member has returned its journal.</summary>
+    public bool HasAnyResponse { get; private set; }
+
+    public bool Contains(string member) => _sources.ContainsKey(member);
+
+    /// <summary>Adds or updates members. A member that has left is kept, because its agent may still respond.</summary>
+    public void AddMembers(IEnumerable<Member> members)
+    {
+        foreach (var member in members)
+        {
+            _sources.TryAdd(member.Name.Value, new Source { Member = member });
+            _sources[member.Name.Value].Member = member;
+        }
+    }
+
+    /// <summary>Returns the events that no earlier call has returned, oldest first.</summary>
+    /// <param name="maxWait">How long to wait for slow members. A later call returns their events.</param>
+    public async Task<ImmutableArray<ClusterEvent>> ReadAsync(TimeSpan maxWait, CancellationToken cancellationToken)
+    {
+        foreach (var source in _sources.Values)
+        {
+            source.Request ??= FetchAsync(source.Member, source.Cursor, cancellationToken);
+        }
+
+        var requests = Task.WhenAll(_sources.Values.Select(source => source.Request!));
+        await Task.WhenAny(requests, Task.Delay(maxWait, clock, cancellationToken));
+        cancellationToken.ThrowIfCancellationRequested();
+        var pages = new List<EventPage>();
+        foreach (var source in _sources.Values.Where(source => source.Request!.IsCompleted))
+        {
+            var (page, problem) = await source.Request!;
+            if (problem is not null && source.Problem is null)
+            {
+                log.Warning($"Member {PrintableText.Escape(source.Member.Name.Value)}: {problem}");
+            }
+
+            (source.Request, source.Problem, source.Cursor) = (null, problem, page?.Cursor ?? source.Cursor);
+            pages.AddRange(page is null ? [] : [page]);
+        }
+
+        HasAnyResponse |= pages.Count > 0;
+        return [.. EventPage.Merge(pages).Where(entry => _seenIds.Add(entry.Id))];
+    }
+
+    private async Task<(EventPage? Page, string? Problem)> FetchAsync(
+        Member member,
+        long cursor,
+        CancellationToken cancellationToken
+    )
+    {
+        if (member is { RunsHaAgent: false, IsUnreadable: false })
+        {
+            return (null, "it runs Patroni, which keeps no journal, so its own events are missing");
+        }
+
+        var endpoint = string.Create(CultureInfo.InvariantCulture, $"{EventPage.Path}?after={cursor}");
+        return await api.SendAsync(
+            HttpMethod.Get,
+            member,
+            endpoint,
+            body: null,
+            RequestTimeout,
+            cancellationToken
+        ) switch
+        {
+            MemberApiResult.Responded(_, var body) when EventPage.Parse(body) is { } page => (page, page.Problem),
+            MemberApiResult.Responded(var code, _) => (
+                null,
+                FormattableString.Invariant(
+                    $"its events are missing, because it returned no journal (status code={code})"
+                )
+            ),
+            MemberApiResult.Unreachable(var reason) => (null, $"its events are missing: {reason}"),
+            MemberApiResult.NoResponse(var reason) => (null, $"its events are missing: {reason}"),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+    }
+
+    private sealed class Source
+    {
+        public required Member Member { get; set; }
+
+        public long Cursor { get; set; }
+
+        public string? Problem { get; set; }
+
+        public Task<(EventPage? Page, string? Problem)>? Request { get; set; }
+    }
+}

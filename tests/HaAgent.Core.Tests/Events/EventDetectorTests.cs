@@ -1,0 +1,196 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Events;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Events;
+
+public sealed class EventDetectorTests : IEventSink
+{
+    private readonly EventDetector _detector;
+    private readonly List<ClusterEvent> _events = [];
+    private readonly List<SharedEvent> _shared = [];
+    private ServerStop? _stop;
+    private Instant _now = Given.Now;
+
+    public EventDetectorTests() => _detector = new EventDetector(this, "demo");
+
+    [Fact]
+    public void RecordsOnlyTheStart_WhileNothingChanges()
+    {
+        Step(Given.Primary());
+        Step(Given.Primary());
+        Step(Given.Primary().NotResponding());
+        Step(Given.Primary());
+        Assert.Equal([EventKinds.Agent], _events.Select(entry => entry.Kind));
+        Assert.Empty(_shared);
+    }
+
+    [Theory]
+    [InlineData(ControlState.InProduction, "PostgreSQL crashed or was killed on a")]
+    [InlineData(ControlState.ShutDown, "PostgreSQL was shut down on a from outside the agent")]
+    public void DistinguishesCrashFromShutdown_AfterConnectionsWereRejected(ControlState state, string cause)
+    {
+        Step(Given.Primary());
+        Step(Given.Primary().StartingUp());
+        var rejectedAt = _now;
+        Step(Exited(state));
+        Assert.Equal(cause, Assert.Single(_events, entry => entry.Kind == EventKinds.Crash).Message);
+        Assert.Equal((cause, rejectedAt), (_stop!.Cause, _stop.StoppedAt));
+
+        Step(Given.Primary());
+        Assert.Equal((EventKinds.Restart, 2000), (_events[^1].Kind, _events[^1].GapMs));
+        Assert.Null(_stop);
+    }
+
+    [Fact]
+    public void StartsGapOfSwitchoverAfterTheCheckpoint()
+    {
+        var job = new JobSpec.StopForHandover(new("b"), ForShutdown: false, IsManualFailover: false, new(99));
+        Step(Given.Primary(), new Decision.StartJob(job, ReasonId.SwitchoverStoppingPrimary));
+        Step(Given.Primary().WithJob(job));
+        Assert.Null(_stop);
+
+        Step(Given.Primary().WithJob(job).With(view => view with { Job = view.Job! with { Phase = "stopping" } }));
+        var stoppedAt = _now;
+        Step(
+            Exited(ControlState.ShutDown),
+            new Decision.ReleaseLock(Given.DefaultLsn, default, ReasonId.HandoverConfirmed)
+        );
+        Assert.Equal((false, stoppedAt, _now), (_stop!.IsFailure, _stop.StoppedAt, _stop.FencedAt));
+        Assert.Equal([EventKinds.Agent, EventKinds.LockRelease], _events.Select(entry => entry.Kind));
+    }
+
+    [Fact]
+    public void NamesWriteFault_AndDatesTheStopBack()
+    {
+        Step(Given.Primary());
+        Step(
+            Given.Primary().WithWriteFault(WriteFault.DiskFull),
+            new Decision.Fence(_now, ReasonId.WriteFaultTimedOut)
+        );
+        Assert.EndsWith("is full on a", _stop!.Cause, StringComparison.Ordinal);
+        Assert.Equal(_now - TimeSpan.FromSeconds(30), _stop.StoppedAt);
+        Assert.Equal((EventKinds.Fence, "rule T1"), (_events[^1].Kind, _events[^1].Initiator.ToString()));
+    }
+
+    [Fact]
+    public void RecordsProblemOnce_WhenOnlyItsNumbersChange()
+    {
+        Step(Given.Replica(), problem: "replica creation failed after 2 attempts");
+        Step(Given.Replica(), problem: "replica creation failed after 10 attempts");
+        Step(Given.Replica());
+        Assert.Equal(
+            [EventKinds.Agent, EventKinds.Problem, EventKinds.ProblemResolved],
+            _events.Select(entry => entry.Kind)
+        );
+    }
+
+    [Fact]
+    public void MasksSecrets_AndReportsPauseSeparately()
+    {
+        Step(WithConfig("""{"ttl":30,"x":{"password":"old"},"gone":1}""", 2));
+        Step(WithConfig("""{"ttl":20,"x":{"password":"new"},"pause":true}""", 3));
+        Assert.Equal([EventKinds.Pause, EventKinds.ConfigChange], _shared.Select(shared => shared.Draft.Kind));
+        Assert.Equal(
+            "gone removed (was 1), ttl changed from 30 to 20, x.password changed from \"<masked>\" to \"<masked>\"",
+            _shared[1].Draft.Message
+        );
+    }
+
+    [Fact]
+    public void MembersAgreeOnIdAndReporter_WhenPatroniBecomesLeader()
+    {
+        foreach (var self in (string[])["a", "b"])
+        {
+            var detector = new EventDetector(this, "demo");
+            foreach (var given in (Given[])[Given.Replica(self), Given.Replica(self).WithLeader("c")])
+            {
+                var view = given.WithCluster(c =>
+                    c with
+                    {
+                        Members = [.. c.Members.Select(m => m with { RunsHaAgent = m.Name.Value != "c" })],
+                    }
+                );
+                detector.Update(view, new("T1", new Decision.Wait(ReasonId.Following)), problem: null);
+            }
+        }
+
+        Assert.Equal(_shared[0].Draft.Id, _shared[1].Draft.Id);
+        Assert.All(_shared, shared => Assert.Equal(["b", "a"], shared.Reporters.Select(member => member.Name.Value)));
+    }
+
+    [Fact]
+    public async Task EndsPromotionOnlyWhenSynchronousStandbyHasAttached()
+    {
+        Step(Given.Replica());
+        Step(Given.Replica().WithLeaderLost());
+        Step(Given.Replica().WithLeader("b"));
+        var promotion = Assert.Single(_shared).Takeover!.Promotion!;
+        Step(PromotedWithSenders());
+        var writableAt = _now;
+        Assert.False(promotion.IsCompleted);
+
+        Step(
+            PromotedWithSenders(
+                new WalSender(1, "", "c", null, WalSenderState.Streaming, WalSenderSyncState.Sync, 1, Given.DefaultLsn)
+            )
+        );
+        Assert.Equal(new PromotionTimes(writableAt, _now), await promotion);
+    }
+
+    [Fact]
+    public void IgnoresMemberKeysThatExpiredDuringDcsOutage()
+    {
+        Step(Given.Replica());
+        Step(Given.Replica().WithDcsUnavailable());
+        Step(Given.Replica().WithCluster(c => c with { Members = c.Members[..2] }));
+        Assert.Empty(_shared);
+
+        Step(Given.Replica().WithCluster(c => c with { Members = c.Members[1..2] }));
+        Assert.Equal((EventKinds.MemberLeft, "a"), (_shared.Single().Draft.Kind, _shared[0].Draft.Member));
+    }
+
+    void IEventSink.Record(ClusterEvent entry) => _events.Add(entry);
+
+    void IEventSink.Record(SharedEvent change) => _shared.Add(change);
+
+    void IEventSink.NoteRequest(string subject, RequestOrigin origin) { }
+
+    void IEventSink.NoteStop(ServerStop? serverStop) => _stop = serverStop;
+
+    private static Given WithConfig(string json, int version) =>
+        Given.Replica().WithCluster(c => c with { Config = new ConfigDocument(json, new(version)) });
+
+    private static Given Exited(ControlState state) =>
+        Given
+            .Primary()
+            .With(view => view with { Postgres = view.Postgres with { Process = new ServerProcess.None() } })
+            .WithDirectory(Given.Primary().Build().Directory()! with { State = state });
+
+    private static Given PromotedWithSenders(params WalSender[] senders) =>
+        Given
+            .Primary("b")
+            .With(view =>
+                view with
+                {
+                    Postgres = view.Postgres with
+                    {
+                        Sql = view.Sql()! with { SynchronousStandbyNames = "c", WalSenders = [.. senders] },
+                    },
+                }
+            );
+
+    /// <summary>Runs one iteration, one second after the previous one.</summary>
+    private void Step(NodeView view, Decision? decision = null, string? problem = null)
+    {
+        _now += TimeSpan.FromSeconds(1);
+        var sql = view.Sql() is { } answered ? answered with { QueriedAt = _now } : view.Postgres.Sql;
+        view = view with { At = _now, Postgres = view.Postgres with { Sql = sql } };
+        _detector.Update(view, new("T1", decision ?? new Decision.Wait(ReasonId.Leading)), problem);
+    }
+}

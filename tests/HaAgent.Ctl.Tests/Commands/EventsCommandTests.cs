@@ -1,0 +1,102 @@
+using System.Text.Json.Nodes;
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+public class EventsCommandTests
+{
+    private const string HaAgentField = ""","haagent":{}""";
+
+    private const string LeaderChange = """
+        {"id":"1","time":"2023-09-13T20:00:00Z","member":"n0","kind":"leader_change","message":"switchover\u001b[2J",
+        "initiator":{"type":"operator","operator":"alice","address":"10.0.0.7"},"reason":"a\nb","gap_ms":30,
+        "phases":[{"name":"fence","ms":20},{"name":"promotion","ms":10}]}
+        """;
+
+    private const string Crash = """
+        {"id":"2","time":"2023-09-13T19:00:00Z","member":"n1","kind":"crash","message":"crashed",
+        "initiator":{"type":"agent"}}
+        """;
+
+    [Fact]
+    public async Task MergesJournals_AndNamesWhatIsMissing()
+    {
+        await using var first = new FakeMemberApi((200, $$"""{"cursor":1,"events":[{{LeaderChange}}]}"""));
+        await using var second = new FakeMemberApi(
+            (200, $$"""{"cursor":1,"events":[{{Crash}},{{LeaderChange}}],"problem":"full"}""")
+        );
+        var cluster = CreateCluster(first);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", second.Url, extraFields: HaAgentField);
+        cluster["members/n3"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.4",
+            FakeMemberApi.UnreachableUrl,
+            extraFields: HaAgentField
+        );
+        var result = await new InProcessCtl(cluster).RunAsync("events", "batman");
+        Assert.Equal(
+            """
+            2023-09-13 16:00:00.000-03:00  n1  crash             crashed [agent]
+            2023-09-13 17:00:00.000-03:00  n0  leader_change     switchover\u001b[2J [alice from 10.0.0.7]
+                reason: a\u000ab
+                no writes for 30 ms: fence 20 ms, promotion 10 ms
+
+            """,
+            result.Out
+        );
+        Assert.Equal(0, result.ExitCode);
+        Assert.Contains("Member n1: full", result.Error, Ordinal);
+        Assert.Contains("Member n2: it runs Patroni", result.Error, Ordinal);
+        Assert.Contains("Member n3: its events are missing", result.Error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--since", "1h", "1")]
+    [InlineData("--since", "2 days ago", "2,1")]
+    [InlineData("--since", "2023-09-13 16:30", "1")]
+    [InlineData("--since", "now", "")]
+    [InlineData("--kind", "crash", "2")]
+    [InlineData("-n", "1", "1")]
+    public async Task SelectsEvents(string option, string value, string ids)
+    {
+        await using var member = new FakeMemberApi((200, $$"""{"cursor":1,"events":[{{Crash}},{{LeaderChange}}]}"""));
+        var result = await new InProcessCtl(CreateCluster(member)).RunAsync(
+            "events",
+            "batman",
+            option,
+            value,
+            "-f",
+            "json"
+        );
+        Assert.Equal(ids, string.Join(',', JsonNode.Parse(result.Out)!.AsArray().Select(entry => entry!["id"])));
+    }
+
+    [Theory]
+    [InlineData("Error: --since soon is neither", "--since", "soon")]
+    [InlineData("Error: No member of cluster batman has returned a journal")]
+    public async Task Fails(string error, params string[] options)
+    {
+        await using var member = new FakeMemberApi((503, """{"state":"running"}"""));
+        var result = await new InProcessCtl(CreateCluster(member)).RunAsync(["events", "batman", .. options]);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(error, result.Error, Ordinal);
+    }
+
+    [Fact]
+    public async Task AnnouncesRequestThatGoesToPatroni()
+    {
+        await using var patroni = new FakeMemberApi((200, "{}"));
+        await using var agent = new FakeMemberApi((200, "request noted"));
+        var cluster = SampleClusters.ThreeMembers(patroni.Url);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", agent.Url, extraFields: HaAgentField);
+        var result = await new InProcessCtl(cluster).RunAsync("pause", "batman", "--reason", "test");
+        Assert.Equal("", result.Error);
+        Assert.StartsWith("POST /events/notes ", Assert.Single(agent.Requests), Ordinal);
+    }
+
+    private static FakeClusterDcs CreateCluster(FakeMemberApi leader)
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
+        return cluster;
+    }
+}
