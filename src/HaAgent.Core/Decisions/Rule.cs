@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 
 namespace HaAgent.Core.Decisions;
 
@@ -18,6 +19,12 @@ public sealed record Rule(string Id, string Description, Func<NodeView, Decision
 {
     /// <summary>Whether the rule is skipped while the cluster is paused (maintenance mode).</summary>
     public bool IsAutomatic { get; private init; }
+
+    /// <summary>
+    /// Lists every failed condition of a rule that checks several, of which the decision names only the first. Null for
+    /// other rules. <c>haagentctl why</c> prints the list.
+    /// </summary>
+    public Func<NodeView, IEnumerable<Reason>>? FindAllReasons { get; init; }
 
     /// <summary>Creates a rule that is skipped while the cluster is paused.</summary>
     public static Rule Automatic(string id, string description, Func<NodeView, Decision?> method) =>

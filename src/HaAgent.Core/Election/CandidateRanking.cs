@@ -125,7 +125,7 @@ internal static class CandidateRanking
         return new RankingResult(RankingVerdict.Healthiest, NodeName.None, Lsn.Unknown);
     }
 
-    /// <summary>Returns whether a member's response shows that the member can become leader.</summary>
+    /// <summary>Returns every reason why a member cannot become leader, according to its response.</summary>
     /// <param name="target">
     /// The old primary's final LSN, which the member must have reached. If this LSN is unknown, the member's lag behind
     /// <paramref name="optime"/> must not exceed <paramref name="maximumLag"/>.
@@ -134,7 +134,7 @@ internal static class CandidateRanking
     /// <param name="clusterTimeline">
     /// The cluster's current timeline; unknown unless <c>check_timeline</c> is on.
     /// </param>
-    public static bool CanTakeOver(
+    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(
         PeerReading? reading,
         Lsn target,
         Lsn optime,
@@ -142,20 +142,35 @@ internal static class CandidateRanking
         Timeline clusterTimeline
     )
     {
-        if (
-            reading?.Response is not PeerResponse.Answered { InRecovery: true, HasWriteFault: false } peer
-            || peer.Tags.NoFailover
-            || peer.WatchdogFailed
-        )
+        if (reading?.Response is not PeerResponse.Answered peer)
         {
-            return false;
+            return [TakeoverObstacle.NoPosition];
         }
 
-        if (clusterTimeline.IsKnown && peer.Timeline < clusterTimeline)
-        {
-            return false;
-        }
-
-        return target.IsKnown ? peer.Position >= target : optime.AheadOf(peer.Position) <= maximumLag;
+        var isCaughtUp = target.IsKnown ? peer.Position >= target : optime.AheadOf(peer.Position) <= maximumLag;
+        (bool Applies, TakeoverObstacle Obstacle)[] checks =
+        [
+            (!peer.InRecovery, TakeoverObstacle.NotInRecovery),
+            (peer.HasWriteFault, TakeoverObstacle.WriteFault),
+            (peer.Tags.NoFailover, TakeoverObstacle.NoFailoverTag),
+            (peer.WatchdogFailed, TakeoverObstacle.WatchdogFailed),
+            (clusterTimeline.IsKnown && peer.Timeline < clusterTimeline, TakeoverObstacle.OldTimeline),
+            (!isCaughtUp, TakeoverObstacle.Behind),
+        ];
+        return checks.Where(check => check.Applies).Select(check => check.Obstacle);
     }
+}
+
+/// <summary>A reason why the leader does not hand over to a member.</summary>
+internal enum TakeoverObstacle
+{
+    NoPosition,
+    NotInRecovery,
+    WriteFault,
+    NoFailoverTag,
+    WatchdogFailed,
+    OldTimeline,
+
+    /// <summary>The member has not reached the final LSN, or exceeds <c>maximum_lag_on_failover</c>.</summary>
+    Behind,
 }

@@ -15,11 +15,22 @@ internal static class Disqualification
     public static Reason? Find(NodeView view) => Find(view.State, view.Settings, view.Guard);
 
     /// <inheritdoc cref="Find(NodeView)"/>
-    public static Reason? Find(NodeState state, HaSettings settings, GuardReading guard)
+    public static Reason? Find(NodeState state, HaSettings settings, GuardReading guard) =>
+        FindAll(state, settings, guard).FirstOrNull();
+
+    /// <summary>Returns every reason, the most important first.</summary>
+    public static IEnumerable<Reason> FindAll(NodeState state, HaSettings settings, GuardReading guard)
+    {
+        // A node with any other reason also publishes the nofailover tag, which must not hide the real reason.
+        var reasons = FindReasonsBesidesTag(state, settings, guard);
+        return settings.Tags.NoFailover ? reasons.DefaultIfEmpty(ReasonId.NoFailoverTag) : reasons;
+    }
+
+    private static IEnumerable<Reason> FindReasonsBesidesTag(NodeState state, HaSettings settings, GuardReading guard)
     {
         if (state.Divergence.State is RewindState.Needed or RewindState.Failed)
         {
-            return ReasonId.RewindNeeded;
+            yield return ReasonId.RewindNeeded;
         }
 
         var unsafeSettings = settings
@@ -28,27 +39,29 @@ internal static class Disqualification
             .ToList();
         if (unsafeSettings.Count > 0)
         {
-            return new Reason(ReasonId.UnsupportedSettings, new Facts { Text = string.Join(", ", unsafeSettings) });
+            yield return new Reason(
+                ReasonId.UnsupportedSettings,
+                new Facts { Text = string.Join(", ", unsafeSettings) }
+            );
         }
 
         if (settings.Standby is null && guard.WatchdogProblem is { } problem)
         {
-            return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
+            yield return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
         }
 
         // Without the nofailover tag, a candidate with less WAL would keep yielding to this node.
         if (state.PromotionProgress.IsYielding)
         {
-            return new Reason(ReasonId.PromotionKeepsFailing, new Facts { Deadline = state.Leadership.AbstainUntil });
+            yield return new Reason(
+                ReasonId.PromotionKeepsFailing,
+                new Facts { Deadline = state.Leadership.AbstainUntil }
+            );
         }
 
-        // Check the /failsafe list before the nofailover tag. A node that is missing from the list also publishes that
-        // tag, which would hide the real reason.
         if (state.Failsafe.IsUnlisted)
         {
-            return ReasonId.NotListedInFailsafe;
+            yield return ReasonId.NotListedInFailsafe;
         }
-
-        return settings.Tags.NoFailover ? ReasonId.NoFailoverTag : null;
     }
 }

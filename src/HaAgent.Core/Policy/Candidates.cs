@@ -168,20 +168,17 @@ internal static class Candidates
         NodeView view,
         ImmutableArray<PeerAddress> peers,
         Lsn target
-    ) =>
-        [
-            .. peers
-                .Select(peer => peer.Name)
-                .Where(name =>
-                    CandidateRanking.CanTakeOver(
-                        GetReading(view, name),
-                        target,
-                        GetLagReference(view, name),
-                        view.Settings.MaximumLagOnFailover,
-                        GetRequiredTimeline(view)
-                    )
-                ),
-        ];
+    ) => [.. peers.Select(peer => peer.Name).Where(name => !FindTakeoverObstacles(view, name, target).Any())];
+
+    /// <summary>Returns every reason why <see cref="GetPeersAbleToTakeOver"/> omits a member.</summary>
+    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(NodeView view, NodeName name, Lsn target) =>
+        CandidateRanking.FindTakeoverObstacles(
+            GetReading(view, name),
+            target,
+            GetLagReference(view, name),
+            view.Settings.MaximumLagOnFailover,
+            GetRequiredTimeline(view)
+        );
 
     /// <summary>
     /// Returns the timeline that <c>check_timeline</c> requires of a candidate, or unknown if any timeline is accepted.

@@ -13,8 +13,8 @@ namespace HaAgent.Core.Policy;
 /// to release.
 /// </summary>
 /// <remarks>
-/// Each <c>Check</c> method returns the reason why the server must not become primary, or null if it finds none. See
-/// docs/adr/0027-write-gate.md.
+/// Each <c>Check</c> method returns the first reason why the server must not become primary, or null if it finds none.
+/// The corresponding <c>Find</c> method returns every reason. See docs/adr/0027-write-gate.md.
 /// </remarks>
 internal static class Eligibility
 {
@@ -38,16 +38,24 @@ internal static class Eligibility
     /// that a switchover or failover request names, except that this candidate ignores
     /// <see cref="LeadershipState.AbstainUntil"/>.
     /// </summary>
-    public static Reason? CheckCandidacy(NodeView view)
+    public static Reason? CheckCandidacy(NodeView view) => FindCandidacyObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckCandidacy"/>
+    public static IEnumerable<Reason> FindCandidacyObstacles(NodeView view)
     {
-        if ((Disqualification.Find(view) ?? FailsafePolicy.CheckRestrictions(view)) is { } reason)
+        foreach (var reason in Disqualification.FindAll(view.State, view.Settings, view.Guard))
         {
-            return reason;
+            yield return reason;
+        }
+
+        if (FailsafePolicy.CheckRestrictions(view) is { } restriction)
+        {
+            yield return restriction;
         }
 
         if (!view.Position().IsKnown)
         {
-            return ReasonId.PositionUnknown;
+            yield return ReasonId.PositionUnknown;
         }
 
         if (
@@ -56,19 +64,19 @@ internal static class Eligibility
             && SyncElection.MayLackCommits(view)
         )
         {
-            return ReasonId.NotSynchronous;
+            yield return ReasonId.NotSynchronous;
         }
 
         var leadership = view.State.Leadership;
         if (view.At < leadership.AbstainUntil && !view.IsRequestedCandidate())
         {
-            return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.AbstainUntil });
+            yield return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.AbstainUntil });
         }
-
-        // Back off after a failed attempt to acquire the lock.
-        return view.IsRenewalDue()
-            ? null
-            : new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.RenewAt });
+        else if (!view.IsRenewalDue())
+        {
+            // Back off after a failed attempt to acquire the lock.
+            yield return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.RenewAt });
+        }
     }
 
     /// <summary>
@@ -76,11 +84,14 @@ internal static class Eligibility
     /// <c>check_timeline</c>.
     /// </summary>
     /// <param name="view">A view in which the DCS is available.</param>
-    public static Reason? CheckAutomaticFailover(NodeView view)
+    public static Reason? CheckAutomaticFailover(NodeView view) => FindAutomaticFailoverObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckAutomaticFailover"/>
+    public static IEnumerable<Reason> FindAutomaticFailoverObstacles(NodeView view)
     {
         if (SyncElection.MayLackCommits(view))
         {
-            return ReasonId.NotSynchronous;
+            yield return ReasonId.NotSynchronous;
         }
 
         // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
@@ -96,16 +107,14 @@ internal static class Eligibility
                 OtherLsn = optime,
                 MaximumLag = view.Settings.MaximumLagOnFailover,
             };
-            return new Reason(ReasonId.LagTooLarge, facts);
+            yield return new Reason(ReasonId.LagTooLarge, facts);
         }
 
         if (view.Settings.CheckTimeline && (!view.Timeline().IsKnown || view.Timeline() < cluster.ClusterTimeline))
         {
             var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = cluster.ClusterTimeline };
-            return new Reason(ReasonId.TimelineBehind, facts);
+            yield return new Reason(ReasonId.TimelineBehind, facts);
         }
-
-        return null;
     }
 
     /// <summary>
@@ -113,29 +122,39 @@ internal static class Eligibility
     /// timeline that is newer than the local one and than every timeline recorded in the DCS. A standby cluster always
     /// passes.
     /// </summary>
-    public static Reason? CheckData(NodeView view)
+    public static Reason? CheckData(NodeView view) => FindDataObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckData"/>
+    public static IEnumerable<Reason> FindDataObstacles(NodeView view)
     {
         if (view.Settings.Standby is not null)
         {
-            return null;
+            yield break;
         }
 
-        if ((CheckPosition(view) ?? CheckOwnTimeline(view)) is { } behind)
+        if (CheckPosition(view) is { } behindOwnRecord)
         {
-            return behind;
+            yield return behindOwnRecord;
+        }
+
+        if (CheckOwnTimeline(view) is { } behindPeer)
+        {
+            yield return behindPeer;
         }
 
         if (view.State.Data.Record.IsUnverified)
         {
-            return ReasonId.DataUnverified;
+            yield return ReasonId.DataUnverified;
         }
 
         // Reject the server only if the newest timeline is one that the DCS has not recorded. If the DCS has recorded
         // that timeline, the checks of /history, /sync and maximum_lag_on_failover apply instead.
         var newest = GetNewestTimeline(view);
-        return view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline
-            ? CheckTimeline(view.Timeline(), newest)
-            : null;
+        var isUnrecorded = view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline;
+        if (isUnrecorded && CheckTimeline(view.Timeline(), newest) is { } outdated)
+        {
+            yield return outdated;
+        }
     }
 
     /// <summary>Returns whether this node must omit its position from REST responses.</summary>

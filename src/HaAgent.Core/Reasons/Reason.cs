@@ -14,6 +14,16 @@ public readonly record struct Reason(ReasonId Id, Facts Facts = default)
     public override string ToString() => Id.ToString();
 }
 
+internal static class ReasonSequence
+{
+    /// <summary>Returns the first reason without evaluating the later checks; null if there is none.</summary>
+    public static Reason? FirstOrNull(this IEnumerable<Reason> reasons)
+    {
+        using var enumerator = reasons.GetEnumerator();
+        return enumerator.MoveNext() ? enumerator.Current : null;
+    }
+}
+
 /// <summary>
 /// The values that explain a <see cref="Reason"/>. Each reason sets only the values that its message needs.
 /// </summary>

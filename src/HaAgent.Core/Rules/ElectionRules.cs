@@ -20,12 +20,18 @@ internal static class ElectionRules
     public static readonly ImmutableArray<Rule> All =
     [
         new("U90", "During a pause, stay out of the election unless an operator has named this node.", WaitIfPaused),
-        new("R50", "Stay out of the election if this node is not eligible.", WaitIfIneligible),
+        new("R50", "Stay out of the election if this node is not eligible.", WaitIfIneligible)
+        {
+            FindAllReasons = Eligibility.FindCandidacyObstacles,
+        },
         new(
             "R52",
             "Stay out of the election if the local data may be outdated, except in a manual failover.",
             WaitIfDataIsOutdated
-        ),
+        )
+        {
+            FindAllReasons = Eligibility.FindDataObstacles,
+        },
         new(
             "R55",
             "Delay the requested candidate while the previous leader may still be running as primary.",
@@ -50,7 +56,10 @@ internal static class ElectionRules
             "R64",
             "Stay out of the election if this node is not synchronous, lags too much, or is on an old timeline.",
             WaitIfBehindOrNotSynchronous
-        ),
+        )
+        {
+            FindAllReasons = Eligibility.FindAutomaticFailoverObstacles,
+        },
         new(
             "R66",
             "In a standby cluster, try to acquire the lock at once after a switchover without a candidate.",

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Election;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
@@ -21,21 +22,6 @@ internal static class StatusDocument
     /// Names and addresses cannot prove that, because an agent with a copied configuration has the same ones.
     /// </summary>
     public static readonly string ProcessToken = RandomNumberGenerator.GetHexString(32, lowercase: true);
-
-    /// <summary>
-    /// The JSON key in the <c>xlog</c> object that marks a standby that is still replaying the local WAL it had at
-    /// startup. Patroni does not have this key.
-    /// </summary>
-    public const string ReplayingLocalWalKey = "replays_own_wal";
-
-    /// <summary>
-    /// The JSON key in the <c>haagent</c> object for the timeline of the last known leader. The value is 0 if the
-    /// timeline is unknown.
-    /// </summary>
-    public const string ClusterTimelineKey = "cluster_timeline";
-
-    /// <summary>The JSON key in the <c>haagent</c> object that names the fault while the write probe fails.</summary>
-    public const string WriteFaultKey = "write_fault";
 
     private const string UnknownState = "unknown";
 
@@ -112,7 +98,7 @@ internal static class StatusDocument
             ["rule"] = status.RuleId,
             ["reason"] = SecretMask.MaskCredentials(status.ReasonText),
             ["process"] = ProcessToken,
-            [ClusterTimelineKey] = status.ClusterTimeline.Value,
+            [PeerStatusParser.ClusterTimelineKey] = status.ClusterTimeline.Value,
             ["timing"] = BuildTiming(status),
         };
         if (status.IneligibilityReason is { } reason)
@@ -127,7 +113,7 @@ internal static class StatusDocument
 
         if (status.WriteFault != WriteFault.None)
         {
-            extension[WriteFaultKey] = status.WriteFault.ToLabel();
+            extension[PeerStatusParser.WriteFaultKey] = status.WriteFault.ToLabel();
         }
 
         if (status.AreCommitsBlocked)
@@ -196,7 +182,7 @@ internal static class StatusDocument
         {
             ["version"] = ProductVersion.Current,
             ["process"] = ProcessToken,
-            [ClusterTimelineKey] = 0,
+            [PeerStatusParser.ClusterTimelineKey] = 0,
         };
         return JsonText.SpacedBytes(document);
     }
@@ -259,7 +245,7 @@ internal static class StatusDocument
             };
         if (sql.IsReplayingLocalWal)
         {
-            document["xlog"]![ReplayingLocalWalKey] = true;
+            document["xlog"]![PeerStatusParser.ReplayingLocalWalKey] = true;
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Text;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
-using HaAgent.Rest.PeerClient;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.PeerClient;

@@ -5,7 +5,6 @@ using System.Text.Json;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
-using HaAgent.Rest.PeerClient;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

@@ -1,18 +1,31 @@
 using System.Text.Json;
-using HaAgent.Core.Election;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Rest.Status;
 
-namespace HaAgent.Rest.PeerClient;
+namespace HaAgent.Core.Election;
 
 /// <summary>
 /// Parses another member's response to <c>GET /patroni</c>. Elections use this response to learn the member's WAL
 /// position.
 /// </summary>
-internal static class PeerStatusParser
+public static class PeerStatusParser
 {
+    /// <summary>
+    /// The JSON key in the <c>xlog</c> object that marks a standby that is still replaying the local WAL it had at
+    /// startup. Patroni does not have this key.
+    /// </summary>
+    public const string ReplayingLocalWalKey = "replays_own_wal";
+
+    /// <summary>
+    /// The JSON key in the <c>haagent</c> object for the timeline of the last known leader. The value is 0 if the
+    /// timeline is unknown.
+    /// </summary>
+    public const string ClusterTimelineKey = "cluster_timeline";
+
+    /// <summary>The JSON key in the <c>haagent</c> object that names the fault while the write probe fails.</summary>
+    public const string WriteFaultKey = "write_fault";
+
     /// <summary>Parses the response body.</summary>
     /// <remarks>
     /// A body that is not a JSON object is treated like a timeout, which proves nothing about the member. It must not
@@ -53,12 +66,12 @@ internal static class PeerStatusParser
             Replayed = ReadLsn(walSection, "replayed_location"),
             HasMoreToReplay = ReadLsn(walSection, "received_location") > ReadLsn(walSection, "replayed_location"),
             IsReplayingLocalWal =
-                walSection.TryGetProperty(StatusDocument.ReplayingLocalWalKey, out var replayingLocalWal)
+                walSection.TryGetProperty(ReplayingLocalWalKey, out var replayingLocalWal)
                 && replayingLocalWal.ValueKind == JsonValueKind.True,
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
             ClusterTimeline = ReadClusterTimeline(root),
-            HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(StatusDocument.WriteFaultKey, out _) == true,
+            HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(WriteFaultKey, out _) == true,
         };
     }
 
@@ -69,9 +82,7 @@ internal static class PeerStatusParser
             return null;
         }
 
-        return
-            extension.TryGetProperty(StatusDocument.ClusterTimelineKey, out var field)
-            && field.TryAsUInt32() is { } number
+        return extension.TryGetProperty(ClusterTimelineKey, out var field) && field.TryAsUInt32() is { } number
             ? Timeline.FromInput(number)
             : null;
     }
