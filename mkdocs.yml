@@ -61,6 +61,7 @@ nav:
       - TLS everywhere: deployments/tls.md
   - Operate:
       - Routine operations: operations.md
+      - Explain decisions: why.md
       - Troubleshooting: troubleshooting.md
       - Monitoring: monitoring.md
       - Events and webhooks: events.md

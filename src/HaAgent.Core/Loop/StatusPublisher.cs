@@ -95,6 +95,7 @@ internal sealed class StatusPublisher(
             Job = view.Job?.Label,
             HasOperation = view.State.Operation is not null,
             Guard = view.Guard,
+            View = view,
         };
 
     private NodeStatus AddMeasurements(NodeView view, NodeStatus status) =>

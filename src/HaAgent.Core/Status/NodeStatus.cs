@@ -3,6 +3,7 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
+using HaAgent.Core.Node;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -48,10 +49,10 @@ public sealed record NodeStatus
     public required PostgresReading Postgres { get; init; }
     public required HaSettings Settings { get; init; }
 
-    /// <inheritdoc cref="HaAgent.Core.Node.NodeView.LeaseTerms"/>
+    /// <inheritdoc cref="NodeView.LeaseTerms"/>
     public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
 
-    /// <inheritdoc cref="HaAgent.Core.Node.NodeView.LeaseTiming"/>
+    /// <inheritdoc cref="NodeView.LeaseTiming"/>
     public Timing LeaseTiming => LeaseTimes.FitTiming(Settings.Timing, LeaseTerms);
 
     /// <summary>
@@ -156,6 +157,9 @@ public sealed record NodeStatus
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     public LoopStatistics Statistics { get; init; } = LoopStatistics.None;
+
+    /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
+    public NodeView? View { get; init; }
 
     public bool IsPaused => Settings.Pause;
 

@@ -28,6 +28,7 @@ internal static class CommandRegistry
         new SwitchoverCommand(),
         new TopologyCommand(),
         new VersionCommand(),
+        new WhyCommand(),
     ];
 
     public static CtlCommand? Find(string name) => Array.Find(All, command => command.Spec.Name == name);

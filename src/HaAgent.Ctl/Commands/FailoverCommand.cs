@@ -1,3 +1,5 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -16,6 +18,7 @@ internal sealed class FailoverCommand : CtlCommand
             [
                 CommonOptions.Group,
                 LeaderChange.CandidateOption,
+                DryRunReport.Option,
                 CommonOptions.Force,
                 CommonOptions.Reason,
                 CommonOptions.Help,
@@ -28,11 +31,24 @@ internal sealed class FailoverCommand : CtlCommand
                 "Use this command when the cluster has no leader or a switchover is not possible. If the leader is "
                     + "healthy, use switchover instead.",
             ],
-            Examples = [new CommandExample("failover batman --candidate n1", "Make n1 the leader.")],
+            Examples =
+            [
+                new CommandExample("failover batman --candidate n1", "Make n1 the leader."),
+                new CommandExample("failover batman --candidate n1 --dry-run", "Show what that would lose."),
+            ],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
+        if (args.Has(DryRunReport.Option))
+        {
+            var name = args.GetText(LeaderChange.CandidateOption) is { Length: > 0 } given
+                ? new NodeName(given)
+                : throw new CtlException("A failover needs a specific candidate. Name it with --candidate.");
+            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(name), cancellationToken);
+            return;
+        }
+
         var force = args.Has(CommonOptions.Force);
         await using var change = await LeaderChange.BeginAsync(context, "failover", args, cancellationToken);
         var candidate = await change.GetCandidateAsync(

@@ -1,4 +1,6 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -42,6 +44,7 @@ internal sealed class SwitchoverCommand : CtlCommand
                 LeaderChange.CandidateOption,
                 Scheduled,
                 AllowSlotLoss,
+                DryRunReport.Option,
                 CommonOptions.Force,
                 CommonOptions.Reason,
                 CommonOptions.Help,
@@ -64,12 +67,25 @@ internal sealed class SwitchoverCommand : CtlCommand
                     "switchover batman --leader n0 --candidate n1 --force",
                     "Switch over to n1 without prompts."
                 ),
+                new CommandExample("switchover batman --candidate n1 --dry-run", "Check a switchover to n1."),
                 new CommandExample("switchover batman --scheduled 2030-01-01T03:00+01:00", "Schedule a switchover."),
             ],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
+        if (args.Has(DryRunReport.Option))
+        {
+            var request = new OperatorRequest.Switchover(
+                new NodeName(args.GetText(Leader) ?? ""),
+                new NodeName(args.GetText(LeaderChange.CandidateOption) ?? ""),
+                ScheduleText.Parse(args.GetText(Scheduled), context.Clock),
+                args.Has(AllowSlotLoss)
+            );
+            await DryRunReport.RunAsync(args, context, request, cancellationToken);
+            return;
+        }
+
         var force = args.Has(CommonOptions.Force);
         await using var change = await LeaderChange.BeginAsync(context, "switchover", args, cancellationToken);
         var leader = await GetLeaderAsync(args.GetText(Leader), change, force, cancellationToken);

@@ -44,6 +44,8 @@ internal sealed class CtlContext : IDisposable
     /// <summary>The value of <c>--reason</c>; null if the option is absent.</summary>
     public string? Reason { get; init; }
 
+    /// <inheritdoc cref="AnsiColor.IsEnabled"/>
+    public bool UseColor => AnsiColor.IsEnabled(Terminal, GetVariable);
     public CtlLog Log { get; }
     public Prompter Prompts { get; }
     public InterruptHandler Interrupts { get; }

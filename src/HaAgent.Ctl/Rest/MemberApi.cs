@@ -65,15 +65,31 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     /// The path to request, such as <c>config</c>. It replaces the path in the member's <c>api_url</c>.
     /// </param>
     /// <param name="timeout">The timeout for the whole request, including retries.</param>
-    public async Task<MemberApiResult> SendAsync(
+    public Task<MemberApiResult> SendAsync(
         HttpMethod method,
         Member member,
         string endpoint,
         JsonObject? body,
         TimeSpan timeout,
         CancellationToken cancellationToken
+    ) => SendAsync(_connectRetry, (method, member, endpoint, body), timeout, cancellationToken);
+
+    /// <summary>Sends a GET request without retries, so that a member that is down does not delay a report.</summary>
+    public Task<MemberApiResult> GetOnceAsync(
+        Member member,
+        string endpoint,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => SendAsync(ResiliencePipeline.Empty, (HttpMethod.Get, member, endpoint, null), timeout, cancellationToken);
+
+    private async Task<MemberApiResult> SendAsync(
+        ResiliencePipeline retry,
+        (HttpMethod Method, Member Member, string Endpoint, JsonObject? Body) request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
     )
     {
+        var (method, member, endpoint, body) = request;
         if (BuildUrl(member, endpoint) is not { } url)
         {
             return new MemberApiResult.Unreachable(
@@ -95,7 +111,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            return await _connectRetry.ExecuteAsync(
+            return await retry.ExecuteAsync(
                 attemptToken => SendOnceAsync(method, url, body, attemptToken),
                 linked.Token
             );

@@ -17,7 +17,7 @@ namespace HaAgent.Setup;
 /// <summary>The findings of <see cref="StartupDryRun"/>.</summary>
 /// <param name="Problems">Errors that would prevent a start.</param>
 /// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
-internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
+internal sealed record StartupDryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
 {
     /// <summary>The backend of the DCS section, or null if that section is missing or has errors.</summary>
     public IDcsBackend? Dcs { get; init; }
@@ -37,7 +37,7 @@ internal static class StartupDryRun
     /// <param name="ignoreListenPort">
     /// Whether to omit errors about <c>postgresql.listen</c> (the <c>-i</c> option).
     /// </param>
-    public static async Task<DryRunResult> RunAsync(
+    public static async Task<StartupDryRunResult> RunAsync(
         LocalConfiguration local,
         ImmutableArray<string> reported,
         bool ignoreListenPort,

@@ -53,6 +53,10 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         );
         await RunCtlAsync(Product.HaAgent, ["list"], $"is not in force, because member {primary.Name}");
 
+        // The writer would fail if Patroni carried out the dry run.
+        await RunCtlAsync(Product.HaAgent, ["why"], $"If {primary.Name} failed now, {replica.Name} would be promoted");
+        await RunCtlAsync(Product.HaAgent, ["switchover", "--dry-run", "--force"], "The switchover would succeed");
+
         await ReplacePrimaryAgentAsync(primary, Product.HaAgent);
         await Cluster.WaitForTtlAsync(5, StepTimeout);
 

@@ -196,7 +196,7 @@ public sealed class StartupDryRunTests : IDisposable
         params ImmutableArray<string> reported
     ) => (await RunAsync(change, reported)).Problems;
 
-    private Task<DryRunResult> RunAsync(string change, params ImmutableArray<string> reported)
+    private Task<StartupDryRunResult> RunAsync(string change, params ImmutableArray<string> reported)
     {
         var root = JsonNode
             .Parse(

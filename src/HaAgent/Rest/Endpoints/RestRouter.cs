@@ -49,6 +49,7 @@ internal sealed class RestRouter(
             "liveness" => ValueTask.FromResult(status.GetLiveness()),
             "readiness" => ValueTask.FromResult(status.GetReadiness(target)),
             "patroni" => status.GetStatusAsync(),
+            "why" => status.GetWhyAsync(),
             "cluster" => status.GetClusterAsync(),
             "history" => status.GetHistoryAsync(),
             "events" when Events is not null => ValueTask.FromResult(Events.Get(target)),

@@ -13,8 +13,8 @@ internal sealed record ScopedMemberName(string Scope, NodeName Name);
 /// <summary>Handles the read-only requests: health checks, node status, metrics and the contents of the DCS.</summary>
 /// <remarks>
 /// Health checks and metrics use only the clock and the status that the HA loop last published. Only <c>GET
-/// /patroni</c> waits for PostgreSQL, and only the endpoints that show DCS contents wait for the DCS. Those waits have
-/// a timeout, and concurrent requests share one query.
+/// /patroni</c> and <c>GET /why</c> wait for PostgreSQL, and only the endpoints that show DCS contents wait for the
+/// DCS. Those waits have a timeout, and concurrent requests share one query.
 /// </remarks>
 internal sealed class StatusEndpoints(
     ScopedMemberName member,
@@ -57,6 +57,10 @@ internal sealed class StatusEndpoints(
     /// <summary><c>GET /patroni</c>: returns the status document with freshly queried WAL positions.</summary>
     public async ValueTask<HttpReply> GetStatusAsync() =>
         HttpReply.Json(200, await freshStatus.GetDocumentAsync() ?? _initialDocument);
+
+    /// <summary><c>GET /why</c>: returns the same, and the inputs of an election that only this agent has.</summary>
+    public async ValueTask<HttpReply> GetWhyAsync() =>
+        HttpReply.Json(200, await freshStatus.GetDocumentWithKnowledgeAsync() ?? _initialDocument);
 
     public HttpReply GetMetrics()
     {

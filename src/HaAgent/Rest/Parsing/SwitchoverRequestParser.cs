@@ -33,6 +33,12 @@ internal static class SwitchoverRequestParser
             return ParsedRequest.Reject(400, $"{field} must be printable text of at most {MaxLength} characters");
         }
 
+        // Other unknown fields are ignored, as in Patroni. A client that asks for a dry run must not get a real one.
+        if (body.TryGetProperty("dry_run", out var dryRun) && dryRun.ValueKind != JsonValueKind.False)
+        {
+            return ParsedRequest.Reject(400, "dry_run is not supported here. Use haagentctl with --dry-run");
+        }
+
         var leader = ReadText(body, "leader");
         var candidate = ReadText(body, "candidate");
         if (candidate.Length == 0)

@@ -1,3 +1,7 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Rest.Status;
@@ -39,12 +43,40 @@ internal sealed class FreshStatusProvider
             ? null
             : await _probe.GetAsync(ProbeTimeout) ?? _statusCache.RenderForPeer(freshReading: null);
 
+    /// <summary>Returns the document of <c>GET /why</c>, which also has the <see cref="LocalKnowledge"/>.</summary>
+    /// <returns>The JSON text; null until the HA loop has published its first status.</returns>
+    public async ValueTask<byte[]?> GetDocumentWithKnowledgeAsync()
+    {
+        var json = await GetDocumentAsync();
+        if (json is null || _statusCache.Status is not { View: { } view } status)
+        {
+            return json;
+        }
+
+        var knowledge = LocalKnowledge.From(
+            view with
+            {
+                Postgres = _postgres.Latest,
+            },
+            status.IsStale(_statusCache.Now)
+        );
+        var document = JsonNode.Parse(json)!; // The document is an object.
+        document[LocalKnowledge.Key] = JsonSerializer.SerializeToNode(
+            knowledge,
+            ExplanationJson.Default.LocalKnowledge
+        );
+        return JsonText.SpacedBytes(document);
+    }
+
     private async Task<byte[]?> ProbeAndRenderAsync()
     {
         var requestedAt = _statusCache.Now;
         var reading = await _postgres.ProbeAsync(requestedAt + ProbeTimeout, _stoppingToken);
+
+        // A reading without a current query result still has the progress of a replica creation.
+        var isCurrent = reading.Sql is SqlReading.Answered answered && answered.QueriedAt >= requestedAt;
         return _statusCache.RenderForPeer(
-            reading.Sql is SqlReading.Answered answered && answered.QueriedAt >= requestedAt ? reading : null
+            isCurrent ? reading : reading with { Sql = new SqlReading.Unknown("no response in time") }
         );
     }
 }

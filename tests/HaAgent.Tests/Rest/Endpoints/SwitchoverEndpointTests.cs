@@ -91,6 +91,13 @@ public class SwitchoverEndpointTests
         400,
         "allow_slot_loss must be true or false, not \"no\""
     )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"dry_run\":true}",
+        400,
+        "dry_run is not supported here. Use haagentctl with --dry-run"
+    )]
     public void RejectsInvalidBody(string action, bool paused, string body, int code, string text)
     {
         var parsed = SwitchoverRequestParser.Parse(

@@ -1,0 +1,87 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Explanations;
+
+/// <summary>Lists what is wrong or unknown in a cluster, one sentence each, the most likely cause first.</summary>
+internal static class ClusterFindings
+{
+    public static IEnumerable<string> Find(ClusterSurvey survey) =>
+        [
+            .. survey.Cluster.Unreadable.Select(record =>
+                $"The DCS record {record.Key} is unreadable: {record.Problem}."
+            ),
+            .. survey
+                .Names.Select(name => FindFault(survey.GetReport(name)) ?? FindReplicationFault(survey, name))
+                .OfType<string>(),
+            .. FindAbsentMembers(survey)
+                .Select(name => $"{name} has no member key: its agent is down or cannot reach the DCS."),
+            .. FindOperatorActions(survey),
+        ];
+
+    /// <summary>Returns the most important fault that a member's report shows by itself, or null.</summary>
+    public static string? FindFault(MemberReport report) =>
+        report switch
+        {
+            { Error: { } error } => $"{report.Name} does not respond: {error.TrimEnd('.')}.",
+            { Knowledge.IsLoopStalled: true } => $"The agent of {report.Name} responds, but its HA loop has stopped.",
+            { Knowledge: { } knowledge } when knowledge.FailedConditions.Contains(ConditionText.DcsUnavailable) =>
+                $"{report.Name} cannot reach the DCS.",
+            { Problem: { } problem } => $"{report.Name}: {problem}.",
+            { State: "unknown" } => $"PostgreSQL on {report.Name} does not respond to its agent.",
+            { State: not "running", Reason: { } reason } =>
+                $"The state of {report.Name} is \"{report.State}\": {reason.TrimEnd('.')}.",
+            { State: not "running" } => $"The state of {report.Name} is \"{report.State}\".",
+            _ => null,
+        };
+
+    private static string? FindReplicationFault(ClusterSurvey survey, NodeName name)
+    {
+        var answer = survey.GetReport(name).Answer;
+        if (name == survey.Cluster.LeaderName || answer is null)
+        {
+            return null;
+        }
+
+        var lag = survey.GetLag(name) ?? 0;
+        var behind = $"{ConditionText.FormatBytes(lag)} behind";
+        return answer switch
+        {
+            { InRecovery: false } => $"{name} runs as primary without the leader lock.",
+            { ReplayPaused: true } => $"WAL replay is paused on {name}.",
+            _ when survey.Cluster.IsUnlocked => null,
+            { IsStreaming: false, Tags.NoStream: false } => $"{name} is not streaming, and is {behind}.",
+            _ when lag > survey.Settings.MaximumLagOnFailover.Value =>
+                $"{name} is {behind}, which exceeds maximum_lag_on_failover.",
+            _ => null,
+        };
+    }
+
+    /// <summary>Returns the members that have no key, but that other keys or retained slots still name.</summary>
+    private static IEnumerable<string> FindAbsentMembers(ClusterSurvey survey)
+    {
+        var cluster = survey.Cluster;
+        IEnumerable<string> named =
+        [
+            .. cluster.Sync is { IsActive: true, IsUnreadable: false }
+                ? [cluster.Sync.Leader.Value]
+                : Array.Empty<string>(),
+            .. cluster.Sync.Voters,
+            .. cluster.Failsafe?.Keys ?? [],
+            .. cluster.Status.RetainSlots,
+        ];
+        return named.ExceptBy(survey.Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName());
+    }
+
+    private static IEnumerable<string> FindOperatorActions(ClusterSurvey survey)
+    {
+        if (survey.Settings.Pause)
+        {
+            yield return "The cluster is paused (maintenance mode), so there is no automatic failover.";
+        }
+
+        if (survey.Cluster.Failover is { IsPresent: true, IsScheduled: false } request)
+        {
+            yield return $"A {request.Action} has been requested and has not finished.";
+        }
+    }
+}

@@ -1,0 +1,295 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Rules;
+
+namespace HaAgent.Core.Explanations;
+
+/// <summary>
+/// Predicts a switchover or a manual failover by evaluating the admission checks, the leader's rules and the election
+/// on a survey. No request is sent, so a dry run is harmless whatever agent the leader runs.
+/// </summary>
+public sealed class DryRun
+{
+    /// <summary>The version of the imagined <c>/failover</c> key. No leader has attempted it before.</summary>
+    private static readonly DcsVersion RequestVersion = new(long.MaxValue);
+
+    private readonly ClusterSurvey _survey;
+    private readonly OperatorRequest _request;
+    private readonly List<DryRunCheck> _checks = [];
+    private FailoverRequest _key;
+
+    private DryRun(ClusterSurvey survey, OperatorRequest request, FailoverRequest key) =>
+        (_survey, _request, _key) = (survey, request, key);
+
+    private NodeName Leader => _survey.Cluster.LeaderName;
+
+    private string Action => _request is OperatorRequest.Switchover ? "switchover" : "failover";
+
+    /// <summary>Whether the leader's server runs, so that the leader would hand over all of its WAL.</summary>
+    private bool IsHandover => _survey.LeaderPosition.IsKnown;
+
+    private ClusterState ClusterWithRequest => _survey.Cluster with { Failover = _key };
+
+    /// <summary>Predicts the result of a request. This is a pure function.</summary>
+    /// <param name="request">A switchover or a failover. A scheduled request is checked as if it were due.</param>
+    /// <exception cref="ArgumentException">The request is of another type.</exception>
+    public static DryRunResult Evaluate(ClusterSurvey survey, OperatorRequest request)
+    {
+        ArgumentNullException.ThrowIfNull(survey);
+        var run = request switch
+        {
+            OperatorRequest.Switchover switchover => new DryRun(
+                survey,
+                switchover,
+                new(survey.Cluster.LeaderName, switchover.Candidate, ScheduledAt: null, RequestVersion)
+                {
+                    AllowSlotLoss = switchover.AllowSlotLoss,
+                }
+            ),
+            OperatorRequest.Failover failover => new DryRun(
+                survey,
+                failover,
+                new(NodeName.None, failover.Candidate, ScheduledAt: null, RequestVersion)
+            ),
+            _ => throw new ArgumentException("The request is neither a switchover nor a failover.", nameof(request)),
+        };
+        return run.Run();
+    }
+
+    private DryRunResult Run()
+    {
+        var isAccepted = CheckLeader() && CheckAdmission() && (!IsHandover || CheckHandover());
+        var successors = isAccepted && !_checks.Exists(IsFailed) ? CheckElection() : [];
+        if (successors.IsEmpty)
+        {
+            var cause = _checks.First(IsFailed).Text;
+            return new(WouldSucceed: false, $"The {Action} would fail. {cause}", [], [.. _checks], []);
+        }
+
+        var outcome = ClusterExplainer.DescribeSuccessors(_survey, successors);
+        var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
+        ImmutableArray<string> names = [.. successors.Select(successor => successor.Name.Value)];
+        return new(
+            WouldSucceed: true,
+            $"The {Action} would succeed: {outcome}. {loss}",
+            names,
+            [.. _checks],
+            [.. DryRunSteps.List(_survey, Action, string.Join(" or ", names))]
+        );
+    }
+
+    private bool CheckLeader()
+    {
+        var report = _survey.GetReport(Leader);
+        if (Leader.IsNone)
+        {
+            return _request is OperatorRequest.Switchover
+                ? Fail("The cluster has no leader. Use failover instead.")
+                : Warn("The cluster has no leader, so the candidate cannot receive any WAL that it lacks.");
+        }
+
+        if (_key.Candidate == Leader)
+        {
+            return Fail($"{Leader} is already the leader.");
+        }
+
+        if (!IsHandover)
+        {
+            var fault = ClusterFindings.FindFault(report) ?? $"{Leader} reports no WAL position.";
+            return Warn($"{fault} The other checks assume that this leader has failed.");
+        }
+
+        return report.IsPatroni
+            ? Warn($"The leader {Leader} runs Patroni. HaAgent's checks and steps are shown, and Patroni's may differ.")
+            : Pass($"{Leader} holds the leader lock, and is at {_survey.LeaderPosition}.");
+    }
+
+    /// <summary>Runs the checks of the member that would receive the request.</summary>
+    private bool CheckAdmission()
+    {
+        if (!_key.Candidate.IsNone && !_survey.Followers.Contains(_key.Candidate))
+        {
+            return Fail($"The cluster has no member {_key.Candidate}.");
+        }
+
+        if (Leader.IsNone && _key.Candidate.IsNone)
+        {
+            return Fail("A failover needs a candidate.");
+        }
+
+        var view = CreateView(Leader.IsNone ? _key.Candidate : Leader);
+        if (IsHandover)
+        {
+            DescribeCandidates(view);
+        }
+
+        if (_request is not OperatorRequest.Switchover { At: not null } scheduled)
+        {
+            return CheckAdmission(view, _request, "The request would be accepted.");
+        }
+
+        return CheckAdmission(
+                view,
+                scheduled,
+                "The switchover can be scheduled. The other checks apply to the present."
+            ) && CheckAdmission(view, scheduled with { At = null }, "The request would be accepted.");
+    }
+
+    private bool CheckAdmission(NodeView view, OperatorRequest request, string textIfAdmitted) =>
+        RequestAdmission.Evaluate(view, new RequestView(Id: 0, request, view.At, IsAdmitted: false))
+            is AdmissionResult.Rejected { Text: var text }
+            ? Fail($"The request would be rejected: {text}.")
+            : Pass(textIfAdmitted);
+
+    /// <summary>Records the leader's checks of each candidate. Whether they suffice is left to the rules.</summary>
+    private void DescribeCandidates(NodeView view)
+    {
+        foreach (var name in _survey.Followers.Where(name => _key.Candidate.IsNone || name == _key.Candidate))
+        {
+            var report = _survey.GetReport(name);
+            var conditions = Candidates
+                .FindTakeoverObstacles(view, name, target: Lsn.Unknown)
+                .Select(obstacle => ConditionText.Describe(view, report, obstacle))
+                .ToList();
+            if (_key.IsSwitchover && SyncElection.MayLackCommits(view, name))
+            {
+                conditions.Add(ConditionText.DescribeAsynchronous(view));
+            }
+
+            var status = _key.Candidate.IsNone ? DryRunStatus.Warning : DryRunStatus.Failed;
+            _checks.AddRange(conditions.Select(condition => new DryRunCheck(status, $"{name}: {condition}")));
+            if (conditions.Count == 0)
+            {
+                Pass($"{name} can take over, and is {ConditionText.FormatBytes(_survey.GetLag(name) ?? 0)} behind.");
+            }
+        }
+    }
+
+    /// <summary>Runs the rules by which the leader acts on the request.</summary>
+    private bool CheckHandover()
+    {
+        var view = CreateView(Leader);
+        var lease = new LeaseResult(LeaseOutcome.Held, view.At, view.Settings.Ttl, Detail: "");
+        view = ReconstructedView.Apply(
+            view with
+            {
+                Dcs = new DcsReading.Available(ClusterWithRequest, view.At),
+            },
+            new LeaseRequestCompleted(DcsRequest.Acquiring, lease, view.Settings.Timing, view.At)
+        );
+        var rules = view.Settings.Standby is null ? SwitchoverRules.ForPrimary : SwitchoverRules.RequestChecks;
+        switch (rules.Select(rule => rule.Decide(view)).FirstOrDefault(decision => decision is not null))
+        {
+            case Decision.ClearFailoverRequest { Reason: var reason }:
+                return Fail(
+                    $"{Leader} would drop the request: {ReasonText.Render(Leader, reason, view.At, isPaused: false)}."
+                );
+            case Decision.SetSwitchoverCandidate { Reason.Facts.Node: var chosen }:
+                _key = _key with { Candidate = chosen };
+                Pass($"{Leader} would choose {chosen}, because other members may lack copies of the logical slots.");
+                break;
+        }
+
+        if (view.Settings.Standby is not null)
+        {
+            return true;
+        }
+
+        var targets = _key.IsSwitchover
+            ? Candidates.GetSwitchoverTargets(view, _key.Candidate)
+            : Candidates.GetFailoverTargets(view, _key.Candidate);
+        var streaming = Candidates.GetPeersAbleToTakeOver(view, targets, Lsn.Unknown).Where(IsStreaming).ToList();
+        return streaming.Count > 0
+            ? Pass($"{string.Join(" and ", streaming)} would receive the remaining WAL by streaming replication.")
+            : Fail(
+                $"No candidate is streaming, so {Leader} would shut down, wait for one, and start as primary again."
+            );
+    }
+
+    /// <summary>Runs the election that follows, and returns its winners. Records a failure if there is none.</summary>
+    private ImmutableArray<CandidateForecast> CheckElection()
+    {
+        var forecasts = (
+            IsHandover
+                ? PredictAfterRelease()
+                : ElectionForecast.Predict(_survey, ElectionForecast.WithLeaderLost(ClusterWithRequest))
+        ).RemoveAll(forecast => !_key.Candidate.IsNone && forecast.Name != _key.Candidate);
+        var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
+        if (successors.IsEmpty)
+        {
+            _checks.AddRange(
+                from forecast in forecasts
+                from condition in forecast.FailedConditions
+                select new DryRunCheck(DryRunStatus.Failed, $"{forecast.Name}: {condition}")
+            );
+            Fail("No candidate would acquire the leader lock.");
+            return [];
+        }
+
+        Pass($"{string.Join(" or ", successors.Select(successor => successor.Name))} would acquire the leader lock.");
+        return successors;
+    }
+
+    /// <summary>Predicts the election after the leader has sent its WAL, stopped, and released the lock.</summary>
+    private ImmutableArray<CandidateForecast> PredictAfterRelease()
+    {
+        var (cluster, final) = (ClusterWithRequest, _survey.LeaderPosition);
+        var reports = _survey.Reports.Select(report =>
+            report.Answer is { InRecovery: true, IsStreaming: true } answer
+                ? report with
+                {
+                    Response = answer with { Position = final, Replayed = Lsn.Min(answer.Replayed, final) },
+                }
+                : report
+        );
+        var released = cluster with
+        {
+            Leader = null,
+            // A handover implies a leader key.
+            VanishedLock = new VanishedLock(cluster.Leader!, LockEndCause.Released, IsLeaseAlive: true),
+            Members =
+            [
+                .. cluster.Members.Select(member =>
+                    member.Name == Leader ? member with { State = PostgresState.Stopped } : member
+                ),
+            ],
+            Status = cluster.Status with
+            {
+                Optime = final,
+                FinalTimeline = _survey.GetReport(Leader).Answer?.Timeline ?? Timeline.Unknown,
+            },
+        };
+        return ElectionForecast.Predict(_survey with { Reports = [.. reports] }, released);
+    }
+
+    private static bool IsFailed(DryRunCheck check) => check.Status == DryRunStatus.Failed;
+
+    private bool IsStreaming(NodeName name) => _survey.GetReport(name).Answer is { IsStreaming: true };
+
+    private NodeView CreateView(NodeName name) =>
+        ReconstructedView.WithResponses(
+            ReconstructedView.Create(_survey, name),
+            _survey.Names.ToDictionary(member => member, member => _survey.GetReport(member).Response)
+        );
+
+    private bool Pass(string text) => Record(DryRunStatus.Ok, text);
+
+    private bool Warn(string text) => Record(DryRunStatus.Warning, text);
+
+    private bool Fail(string text) => Record(DryRunStatus.Failed, text);
+
+    /// <summary>Records a check, and returns whether the dry run continues.</summary>
+    private bool Record(DryRunStatus status, string text)
+    {
+        _checks.Add(new DryRunCheck(status, text));
+        return status != DryRunStatus.Failed;
+    }
+}

@@ -1,0 +1,43 @@
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Requests;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Output;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>--dry-run</c> of <c>switchover</c> and <c>failover</c>.</summary>
+/// <remarks>
+/// The request is evaluated in this process and is never sent. Patroni and older agents ignore unknown fields, so they
+/// would carry out a request that is only marked as a dry run.
+/// </remarks>
+internal static class DryRunReport
+{
+    public static readonly OptionSpec Option = new(
+        ["--dry-run"],
+        OptionKind.Flag,
+        "Show the checks and the steps, and change nothing. The exit status is 1 if a check fails."
+    );
+
+    /// <exception cref="CtlException">The DCS is unavailable, or the request would fail.</exception>
+    public static async Task RunAsync(
+        ParsedArguments args,
+        CtlContext context,
+        OperatorRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        var result = DryRun.Evaluate(await WhyCommand.SurveyAsync(context, cluster, cancellationToken), request);
+        context.Terminal.Out.Write(new ExplanationText(context.UseColor).Render(result));
+        if (!result.WouldSucceed)
+        {
+            throw new CtlException("A check of the dry run has failed. Nothing was changed.");
+        }
+
+        context.Terminal.WriteLine("\nThis was a dry run. Nothing was changed.");
+    }
+}

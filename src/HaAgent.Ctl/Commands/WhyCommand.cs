@@ -1,0 +1,165 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.Output;
+using HaAgent.Ctl.Rest;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>why</c>: explains what each member is doing, and who would be promoted.</summary>
+internal sealed class WhyCommand : CtlCommand
+{
+    private static readonly ArgumentSpec MemberName = new("MEMBER_NAME", ArgumentArity.OneOrNone);
+
+    private static readonly OptionSpec Format = CommonOptions.Format with
+    {
+        Choices = ["pretty", "json", "yaml", "yml"],
+    };
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "why",
+            "Explain what each member is doing, and who would be promoted.",
+            [CommonOptions.OptionalCluster, MemberName],
+            [Format, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Inspection,
+            Details =
+            [
+                "Shows the rule behind each member's last decision, the member that would be promoted if the leader's "
+                    + "host failed now, and the WAL that would be lost. For every other member, it shows each failed "
+                    + "condition with its actual value and its limit.",
+                "A single name is taken as a member of the configured cluster if there is such a member, and otherwise "
+                    + "as a cluster. If the DCS is unavailable, the command shows what the agents report, and its "
+                    + "exit status is 1.",
+            ],
+            Examples =
+            [
+                new CommandExample("why", "Explain the cluster named in the configuration file."),
+                new CommandExample("why n2", "Show why n2 would or would not be promoted."),
+                new CommandExample("why batman -f json", "Explain the cluster batman, as JSON."),
+            ],
+        };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    {
+        var (first, second) = (args.GetFirst(CommonOptions.OptionalCluster), args.GetFirst(MemberName));
+        var scope = context.Settings.Scope;
+        var mayBeMember = second is null && first is not null && scope is not null && first != scope;
+        var (clusterName, member) = mayBeMember ? (scope!, first) : (context.ResolveClusterName(first), second);
+        var cluster = await ReadOrExplainFailureAsync(args, context, clusterName, cancellationToken);
+        if (mayBeMember && !HasMember(cluster, member))
+        {
+            // The name is not null, because it may be a member.
+            var other = await ReadOrExplainFailureAsync(args, context, first!, cancellationToken);
+            (cluster, clusterName, member) = Exists(other) ? (other, first!, null) : (cluster, clusterName, member);
+        }
+
+        if (!Exists(cluster))
+        {
+            throw new CtlException($"The DCS has no cluster {clusterName}. Check the name and the namespace setting.");
+        }
+
+        if (member is not null && !HasMember(cluster, member))
+        {
+            var names = string.Join(", ", cluster.Members.Select(known => known.Name));
+            throw new CtlException(
+                $"Cluster {clusterName} has no member {PrintableText.Escape(member)}. A member whose agent is down has no key in the DCS. The members are: {names}."
+            );
+        }
+
+        var explanation = ClusterExplainer.Explain(await SurveyAsync(context, cluster, cancellationToken));
+        Print(
+            args,
+            context,
+            explanation with
+            {
+                Members = explanation.Members.RemoveAll(shown => member is not null && shown.Name != member),
+            }
+        );
+    }
+
+    /// <summary>Polls the members of a cluster.</summary>
+    public static Task<ClusterSurvey> SurveyAsync(
+        CtlContext context,
+        ClusterState cluster,
+        CancellationToken cancellationToken
+    )
+    {
+        var (config, api) = (ClusterConfig.From(cluster), context.Api);
+        var settings = (config.Settings ?? HaSettings.Default) with { Pause = config.IsPaused };
+        return ClusterSurvey.CollectAsync(
+            cluster,
+            settings,
+            member => MemberSurvey.FetchAsync(api, member, cancellationToken),
+            context.Clock
+        );
+    }
+
+    private static bool Exists(ClusterState cluster) =>
+        cluster is not { Initialize: null, Config: null, Leader: null, Members.IsEmpty: true };
+
+    private static bool HasMember(ClusterState cluster, string? name) =>
+        cluster.LeaderName.Value == name || cluster.FindMember(new NodeName(name ?? "")) is not null;
+
+    /// <summary>Reads the cluster. If the DCS is unavailable, prints what the agents report, and throws.</summary>
+    private static async Task<ClusterState> ReadOrExplainFailureAsync(
+        ParsedArguments args,
+        CtlContext context,
+        string clusterName,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var dcs = context.OpenDcs(clusterName);
+        try
+        {
+            return await dcs.ReadAsync(cancellationToken);
+        }
+        catch (CtlException failure)
+        {
+            var url = clusterName == context.Settings.Scope ? FindLocalApiUrl(context) : null;
+            var reports = url is null ? [] : await MemberSurvey.FetchThroughAsync(context.Api, url, cancellationToken);
+            Print(args, context, ClusterExplainer.ExplainWithoutDcs(failure.Message, reports));
+            throw new CtlException(
+                url is null
+                    ? "The members are unknown without the DCS. Run this command with the configuration file of an agent."
+                    : "The explanation is incomplete, because the DCS is unavailable."
+            );
+        }
+    }
+
+    /// <summary>Returns the API URL of the agent whose configuration is in use; null if there is none.</summary>
+    private static string? FindLocalApiUrl(CtlContext context)
+    {
+        // The section is not parsed as a whole, because the operator may lack permission to read its secrets.
+        var section = context.Settings.Configuration["restapi"] as JsonObject;
+        var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
+        var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
+        return address is null ? null : $"{scheme}://{address}/patroni";
+    }
+
+    private static void Print(ParsedArguments args, CtlContext context, ClusterExplanation explanation)
+    {
+        var format = OutputFormats.Parse(args.GetText(Format));
+        if (format == OutputFormat.Pretty)
+        {
+            context.Terminal.Out.Write(new ExplanationText(context.UseColor).Render(explanation));
+            return;
+        }
+
+        var document = JsonSerializer.SerializeToNode(explanation, ExplanationJson.Default.ClusterExplanation);
+        context.Terminal.Out.Write(
+            format == OutputFormat.Json ? JsonText.Spaced(document) + "\n" : Yaml11Writer.WriteBlock(document)
+        );
+    }
+}

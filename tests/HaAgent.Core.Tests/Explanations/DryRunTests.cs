@@ -1,0 +1,141 @@
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Settings;
+using static HaAgent.Core.Tests.Explanations.SurveyBuilder;
+
+namespace HaAgent.Core.Tests.Explanations;
+
+public class DryRunTests
+{
+    [Fact]
+    public void PromotesTheNamedCandidateWithoutLoss()
+    {
+        var result = DryRun.Evaluate(Healthy().Behind("c", 100), Switchover("c"));
+        Assert.Equal("The switchover would succeed: c would be promoted. No WAL would be lost.", result.Summary);
+        Assert.All(result.Checks, check => Assert.Equal(DryRunStatus.Ok, check.Status));
+        Assert.Contains("a releases the leader lock.", result.Steps);
+    }
+
+    [Fact]
+    public void ChoosesByPriority_WhenAllCandidatesReceiveTheFinalWal()
+    {
+        var survey = Healthy().Behind("c", 100).WithTags("c", Tags.None with { FailoverPriority = 2 });
+        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+    }
+
+    [Fact]
+    public void OnlyWarnsOfMemberThatIsNotNeeded()
+    {
+        var result = DryRun.Evaluate(Healthy().Down("b"), Switchover(""));
+        Assert.Equal(["c"], result.Successors);
+        Assert.StartsWith(
+            "b: REST API",
+            result.Checks.Single(check => check.Status == DryRunStatus.Warning).Text,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void Fails_WhenCandidateCannotTakeOver()
+    {
+        AssertFails(Healthy().Behind("b", 2 << 20), Switchover("b"), "b: replication lag: 2097152 bytes");
+        AssertFails(Healthy().Behind("b", 2 << 20), Failover("b"), "no healthy members found");
+        AssertFails(Healthy().Down("b"), Switchover("b"), "no good candidates");
+        AssertFails(Healthy().WithTags("b", Tags.None with { NoFailover = true }), Failover("b"), "nofailover");
+        AssertFails(
+            Healthy().WithAnswer("b", answer => answer with { IsStreaming = false }),
+            Switchover("b"),
+            "No candidate is streaming"
+        );
+        AssertFails(
+            Healthy().WithKnowledgeOf(Given.Replica("b").WithDcsUnavailable()),
+            Switchover("b"),
+            "b: DCS: unreachable"
+        );
+    }
+
+    [Fact]
+    public void Fails_WhenRequestIsInvalid()
+    {
+        AssertFails(Healthy(), Switchover("a"), "already the leader");
+        AssertFails(Healthy(), Failover("x"), "no member x");
+        AssertFails(Healthy(), Switchover("b") with { Leader = new("c") }, "leader name does not match");
+        AssertFails(Healthy().WithoutLeader(), Switchover("b"), "no leader");
+        AssertFails(Healthy(Given.Primary().Paused()), Switchover(""), "only to a specific candidate");
+        AssertFails(Healthy(Given.Primary().Paused()), Switchover("b") with { At = Given.Today }, "Can't schedule");
+        AssertFails(Healthy(Given.Primary().WithFailoverRequest("a", "c")), Switchover("b"), "already in progress");
+    }
+
+    [Fact]
+    public void Succeeds_WhenClusterIsPausedOrIsStandbyCluster()
+    {
+        Assert.Equal(["b"], DryRun.Evaluate(Healthy(Given.Primary().Paused()), Switchover("b")).Successors);
+        Assert.Equal(["b"], DryRun.Evaluate(Healthy(Given.Primary().InStandbyCluster()), Switchover("b")).Successors);
+    }
+
+    [Fact]
+    public void AllowsOnlyFailoverToAsynchronousStandby()
+    {
+        var survey = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
+        AssertFails(survey, Switchover("c"), "c: synchronous standby: no");
+        Assert.Equal(["b"], DryRun.Evaluate(survey, Switchover("")).Successors);
+        Assert.Equal(["c"], DryRun.Evaluate(survey, Failover("c")).Successors);
+    }
+
+    [Fact]
+    public void NeedsNoVotesInQuorumMode_WhenLeaderHandsOver() =>
+        Assert.Equal(
+            ["b"],
+            DryRun
+                .Evaluate(Healthy(Given.Primary().WithSyncStandbys(1, "b", "c")).Down("c"), Switchover("b"))
+                .Successors
+        );
+
+    [Fact]
+    public void RespectsLogicalSlots()
+    {
+        var given = Given
+            .Primary()
+            .WithSettings(settings => settings with { PermanentSlots = [new("cdc", "db", "pgoutput")] })
+            .WithCluster(cluster =>
+                cluster with
+                {
+                    Status = cluster.Status with { Slots = cluster.Status.Slots.Add("cdc", Given.DefaultLsn) },
+                }
+            );
+        var survey = Healthy(given)
+            .WithMember("b", member => member with { UsableLogicalSlots = [] })
+            .WithMember("c", member => member with { UsableLogicalSlots = ["cdc"] });
+        AssertFails(survey, Switchover("b"), "b has no usable copy of the logical slot cdc");
+        Assert.Equal(["b"], DryRun.Evaluate(survey, Switchover("b") with { AllowSlotLoss = true }).Successors);
+        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+    }
+
+    [Fact]
+    public void ReportsTheLoss_WhenLeaderCannotHandOver()
+    {
+        var lagging = Healthy().Behind("b", 2 << 20);
+        Assert.All([lagging.WithoutLeader(), lagging.Down("a")], survey =>
+            Assert.StartsWith(
+                "The failover would succeed: b would be promoted. At least 2097152 bytes (2 MB) of WAL would be lost;",
+                DryRun.Evaluate(survey, Failover("b")).Summary,
+                StringComparison.Ordinal
+            )
+        );
+    }
+
+    private static OperatorRequest.Switchover Switchover(string candidate) => new(NodeName.None, new(candidate));
+
+    private static OperatorRequest.Failover Failover(string candidate) => new(new NodeName(candidate));
+
+    private static void AssertFails(ClusterSurvey survey, OperatorRequest request, string text)
+    {
+        var result = DryRun.Evaluate(survey, request);
+        Assert.False(result.WouldSucceed, result.Summary);
+        Assert.Empty(result.Steps);
+        Assert.Contains(result.Checks, check =>
+            check.Status == DryRunStatus.Failed && check.Text.Contains(text, StringComparison.Ordinal)
+        );
+    }
+}
