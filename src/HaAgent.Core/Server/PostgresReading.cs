@@ -25,6 +25,11 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     public ByteCount? CopiedBytes { get; init; }
 
     /// <summary>
+    /// What <c>pg_basebackup</c> has copied, and its estimate of the total. Null unless it runs and has reported them.
+    /// </summary>
+    public (ByteCount Done, ByteCount Total)? BaseBackup { get; init; }
+
+    /// <summary>
     /// The progress of a server that is starting; null at other times or before the first measurement.
     /// </summary>
     public StartupProgress? Startup { get; init; }

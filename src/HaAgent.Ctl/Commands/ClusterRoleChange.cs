@@ -53,7 +53,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         }
 
         context.Terminal.WriteLine("Current cluster topology");
-        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName));
+        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName, useColor: context.UseColor));
         if (
             !args.Has(CommonOptions.Force)
             && !await context.Prompts.ConfirmAsync(
@@ -74,7 +74,9 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
         await PatchConfigAsync(dcs, leader, clusterName, standby, cancellationToken);
         await WaitForTargetRoleAsync(dcs, leader, cancellationToken);
-        context.Terminal.Out.Write(MemberTable.Render(await dcs.ReadAsync(cancellationToken), clusterName));
+        context.Terminal.Out.Write(
+            MemberTable.Render(await dcs.ReadAsync(cancellationToken), clusterName, useColor: context.UseColor)
+        );
     }
 
     private async Task PatchConfigAsync(

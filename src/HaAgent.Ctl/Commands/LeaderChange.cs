@@ -66,7 +66,7 @@ internal sealed class LeaderChange : IAsyncDisposable
         {
             var cluster = await dcs.ReadAsync(cancellationToken);
             context.Terminal.WriteLine("Current cluster topology");
-            context.Terminal.Out.Write(MemberTable.Render(cluster, name));
+            context.Terminal.Out.Write(MemberTable.Render(cluster, name, useColor: context.UseColor));
             return new LeaderChange(context, action, name, dcs, cluster);
         }
         catch
@@ -301,5 +301,5 @@ internal sealed class LeaderChange : IAsyncDisposable
     }
 
     private void PrintMembers(ClusterState cluster) =>
-        Context.Terminal.Out.Write(MemberTable.Render(cluster, ClusterName));
+        Context.Terminal.Out.Write(MemberTable.Render(cluster, ClusterName, useColor: Context.UseColor));
 }

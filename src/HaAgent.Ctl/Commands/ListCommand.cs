@@ -1,6 +1,5 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
@@ -63,7 +62,7 @@ internal sealed class ListCommand : CtlCommand
                     name,
                     OutputFormats.Parse(args.GetText(CommonOptions.Format)),
                     args.Has(Extended),
-                    AnsiColor.IsEnabled(context.Terminal, context.GetVariable)
+                    context.UseColor
                 ),
             cancellationToken
         );

@@ -6,6 +6,7 @@ using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
 
@@ -19,6 +20,9 @@ internal sealed class ReinitCommand : CtlCommand
     private const string Action = "reinitialize";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
+    /// <summary>The interval at which <c>pg_basebackup</c> reports its progress.</summary>
+    private static readonly TimeSpan PollIntervalWithProgress = TimeSpan.FromSeconds(1);
+
     private static readonly OptionSpec FromLeader = new(
         ["--from-leader"],
         OptionKind.Flag,
@@ -28,7 +32,7 @@ internal sealed class ReinitCommand : CtlCommand
     private static readonly OptionSpec Wait = new(
         ["--wait"],
         OptionKind.Flag,
-        "Wait until the reinitialization has finished."
+        "Wait until the reinitialization has finished. A terminal shows the progress."
     );
 
     public override CommandSpec Spec { get; } =
@@ -178,6 +182,12 @@ internal sealed class ReinitCommand : CtlCommand
     {
         // Both progress messages use patronictl's wording.
         var printedCount = 0;
+        var isInteractive = AnsiColor.SupportsEscapes(context.Terminal, context.GetVariable);
+        var bars = waitingFor.ToDictionary(
+            member => member.Name,
+            member => new ProgressBar(member.Name.Value, context.Clock)
+        );
+        using var display = new TransientLines(context.Terminal.Out);
         while (waitingFor.Count > 0)
         {
             if (waitingFor.Count != printedCount)
@@ -185,15 +195,22 @@ internal sealed class ReinitCommand : CtlCommand
                 context.Terminal.WriteLine(
                     $"Waiting for reinitialize to complete on: {MemberSelection.JoinNames(waitingFor)}"
                 );
-                await context.Terminal.Out.FlushAsync(cancellationToken);
                 printedCount = waitingFor.Count;
             }
 
-            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+            display.Show(isInteractive ? [.. waitingFor.Select(member => bars[member.Name].Render())] : []);
+            await context.Terminal.Out.FlushAsync(cancellationToken);
+            await Task.Delay(isInteractive ? PollIntervalWithProgress : PollInterval, context.Clock, cancellationToken);
             foreach (var member in waitingFor.ToArray())
             {
-                if (await HasFinishedAsync(context, member, cancellationToken))
+                var status = await GetStatusAsync(context, member, cancellationToken);
+                UpdateProgress(bars[member.Name], status);
+                if (
+                    ValueParsers.GetText(status["state"]) is { } state
+                    && WireFormat.ParseState(state) != PostgresState.CreatingReplica
+                )
                 {
+                    display.Show([]);
                     context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
                     waitingFor.Remove(member);
                 }
@@ -201,7 +218,8 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
-    private static async Task<bool> HasFinishedAsync(
+    /// <summary>Returns the member's status document, which is empty if the member does not respond.</summary>
+    private static async Task<JsonObject> GetStatusAsync(
         CtlContext context,
         Member member,
         CancellationToken cancellationToken
@@ -215,8 +233,18 @@ internal sealed class ReinitCommand : CtlCommand
             MemberApi.DefaultTimeout,
             cancellationToken
         );
-        return response is MemberApiResult.Responded(_, var body)
-            && ValueParsers.GetText(LenientJson.ParseObject(body)["state"]) is { } state
-            && WireFormat.ParseState(state) != PostgresState.CreatingReplica;
+        return response is MemberApiResult.Responded(_, var body) ? LenientJson.ParseObject(body) : [];
+    }
+
+    /// <remarks>Only <c>pg_basebackup</c> reports a total. Otherwise the agent measures the directory.</remarks>
+    private static void UpdateProgress(ProgressBar bar, JsonObject status)
+    {
+        var agent = status["haagent"] as JsonObject;
+        var backup = agent?["base_backup"] as JsonObject;
+        bar.Update(
+            ValueParsers.ParseInteger(backup?["done_bytes"] ?? agent?["copied_bytes"]),
+            ValueParsers.ParseInteger(backup?["total_bytes"]),
+            status.Count == 0 ? "no response" : ValueParsers.GetText(agent?["problem"])
+        );
     }
 }

@@ -36,7 +36,12 @@ internal sealed class RemoveCommand : CtlCommand
         await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
         context.Terminal.Out.Write(
-            MemberTable.Render(cluster, clusterName, OutputFormats.Parse(args.GetText(CommonOptions.Format)))
+            MemberTable.Render(
+                cluster,
+                clusterName,
+                OutputFormats.Parse(args.GetText(CommonOptions.Format)),
+                useColor: context.UseColor
+            )
         );
 
         await RequireInputAsync(

@@ -1,6 +1,5 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
@@ -31,13 +30,7 @@ internal sealed class TopologyCommand : CtlCommand
             WatchLoop.GetInterval(args),
             args.GetAll(CommonOptions.Clusters),
             showTimestamp: false,
-            (cluster, name) =>
-                MemberTable.Render(
-                    cluster,
-                    name,
-                    OutputFormat.Topology,
-                    useColor: AnsiColor.IsEnabled(context.Terminal, context.GetVariable)
-                ),
+            (cluster, name) => MemberTable.Render(cluster, name, OutputFormat.Topology, useColor: context.UseColor),
             cancellationToken
         );
 }

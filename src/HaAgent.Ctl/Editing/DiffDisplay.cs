@@ -25,11 +25,7 @@ internal static class DiffDisplay
             );
         await context.Terminal.Out.FlushAsync(cancellationToken);
         using var suspension = context.Interrupts.Suspend();
-        await PageAsync(
-            pager,
-            AnsiColor.IsEnabled(context.Terminal, context.GetVariable) ? Colorize(diff) : diff,
-            cancellationToken
-        );
+        await PageAsync(pager, context.UseColor ? Colorize(diff) : diff, cancellationToken);
     }
 
     internal static string Colorize(string diff) =>

@@ -1,3 +1,6 @@
+using System.Globalization;
+using HaAgent.Core.Model;
+
 namespace HaAgent.Ctl.Interaction;
 
 /// <summary>Adds ANSI colors to text.</summary>
@@ -7,20 +10,50 @@ internal static class AnsiColor
     /// Whether the output is a terminal that supports colors and <c>NO_COLOR</c> is not set (see no-color.org).
     /// </summary>
     public static bool IsEnabled(Terminal terminal, Func<string, string?> getVariable) =>
-        terminal.OutputIsTerminal && string.IsNullOrEmpty(getVariable("NO_COLOR")) && getVariable("TERM") != "dumb";
+        SupportsEscapes(terminal, getVariable) && string.IsNullOrEmpty(getVariable("NO_COLOR"));
+
+    /// <summary>Whether the output is a terminal that interprets escape sequences, such as cursor movements.</summary>
+    public static bool SupportsEscapes(Terminal terminal, Func<string, string?> getVariable) =>
+        terminal.OutputIsTerminal && getVariable("TERM") != "dumb";
+
+    /// <summary>Colors a member's role: a leader is bold green, and a synchronous standby is cyan.</summary>
+    public static string HighlightRole(string role) =>
+        role switch
+        {
+            "Leader" or "Standby Leader" => Apply(role, "1;32"),
+            "Sync Standby" or "Quorum Standby" => Cyan(role),
+            _ => role,
+        };
 
     /// <summary>
-    /// Colors a member's state. A healthy state stays uncolored, a stopped or failed state is red, and any other state
-    /// is yellow.
+    /// Colors a member's state. A healthy state is green, a stopped or failed state is red, and any other state is
+    /// yellow.
     /// </summary>
     public static string HighlightState(string state) =>
         state switch
         {
-            "running" or "streaming" or "" => state,
-            "stopped" or "crashed" => Red(state),
+            "" => state,
+            "running" or "streaming" => Green(state),
+            "stopped" or "crashed" or "diverged" => Red(state),
             _ when state.EndsWith("failed", StringComparison.Ordinal) => Red(state),
             _ => Yellow(state),
         };
+
+    /// <summary>Colors a lag in MiB: green if it is zero, red if it exceeds the limit, and yellow otherwise.</summary>
+    public static string HighlightLag(string mebibytes, ByteCount limit)
+    {
+        if (!long.TryParse(mebibytes, CultureInfo.InvariantCulture, out var lag))
+        {
+            return mebibytes;
+        }
+
+        return lag switch
+        {
+            0 => Green(mebibytes),
+            _ when lag > limit.Value >> 20 => Red(mebibytes),
+            _ => Yellow(mebibytes),
+        };
+    }
 
     public static string Red(string text) => Apply(text, "31");
 

@@ -53,7 +53,7 @@ internal static class MemberSelection
             throw new CtlException($"{clusterName} cluster doesn't have any members");
         }
 
-        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName));
+        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName, useColor: context.UseColor));
         if (filter.Names.Length == 0)
         {
             return membersWithRole;

@@ -4,6 +4,7 @@ using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Output;
 
@@ -82,12 +83,15 @@ internal sealed class MemberTable
             yield return (new Column("Cluster"), _ => _clusterName);
         }
 
+        var colorizeLag = _useColor ? CreateLagHighlighter() : null;
         var timeline = new Column("TL", AlignRight: true);
-        var receiveLag = new Column(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true);
-        var replayLag = new Column(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true);
+        var receiveLag = new Column(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true, colorizeLag);
+        var replayLag = new Column(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true, colorizeLag);
         yield return (new Column("Member"), member => member.Name);
         yield return (new Column("Host"), FormatHost);
-        yield return (new Column("Role"), member => FormatRole(member.Role));
+        yield return (new Column("Role", Colorize: _useColor ? AnsiColor.HighlightRole : null), member =>
+            FormatRole(member.Role)
+        );
         yield return (new Column("State", Colorize: _useColor ? AnsiColor.HighlightState : null), member =>
             member.State
         );
@@ -143,6 +147,12 @@ internal sealed class MemberTable
         {
             yield return (new Column("Agent"), member => member.Agent);
         }
+    }
+
+    private Func<string, string> CreateLagHighlighter()
+    {
+        var limit = (_config.Settings ?? HaSettings.Default).MaximumLagOnFailover;
+        return lag => AnsiColor.HighlightLag(lag, limit);
     }
 
     private bool IsColumnShown(Func<ListedMember, bool> hasValue) => _extended || _membersWithHost.Any(hasValue);

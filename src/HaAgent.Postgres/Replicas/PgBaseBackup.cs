@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Model;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;
@@ -7,7 +10,7 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres.Replicas;
 
 /// <summary>Creates a replica with <c>pg_basebackup</c>.</summary>
-internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager directoryManager)
+internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryManager directoryManager)
 {
     private const int MaxAttempts = 2;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -82,6 +85,7 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
         )
         {
             Environment = environment,
+            OnErrorLine = RecordProgress,
         };
         ProcessResult result;
         try
@@ -93,10 +97,15 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
             await CleanUpAsync();
             throw;
         }
+        finally
+        {
+            context.Readings.Update(before => before with { BaseBackup = null });
+        }
 
         if (!result.Succeeded)
         {
             await CleanUpAsync();
+            result = result with { Error = ProgressLineRegex().Replace(result.Error, "") };
             return $"pg_basebackup: {result.ErrorSummary}";
         }
 
@@ -108,12 +117,31 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
     private IEnumerable<string> GetConfiguredArguments(bool omitManifest)
     {
         IEnumerable<string> arguments = context.Configuration.BaseBackupArguments;
+
+        // The server estimates the size unless that is turned off, so the progress report costs nothing.
+        var isEstimated = !arguments.Any(argument => argument.StartsWith("--no-e", StringComparison.Ordinal));
+        arguments = isEstimated ? arguments.Append("--progress") : arguments;
         return omitManifest
             ? arguments
                 .Where(argument => !argument.StartsWith("--manifest-", StringComparison.Ordinal))
                 .Append("--no-manifest")
             : arguments;
     }
+
+    private void RecordProgress(string line)
+    {
+        if (ProgressLineRegex().Match(line).Groups is [_, { Success: true } done, var total])
+        {
+            context.Readings.Update(before => before with { BaseBackup = (ToBytes(done), ToBytes(total)) });
+        }
+
+        static ByteCount ToBytes(Group kibibytes) =>
+            new(long.Parse(kibibytes.Value, CultureInfo.InvariantCulture) * 1024);
+    }
+
+    /// <summary>Matches a line of <c>--progress</c>, such as <c>1024/23091 kB (4%), 0/1 tablespace</c>.</summary>
+    [GeneratedRegex(@"^(?: *([0-9]{1,15})/([0-9]{1,15}) kB \(.*|waiting for checkpoint)$\n?", RegexOptions.Multiline)]
+    private static partial Regex ProgressLineRegex();
 
     /// <summary>Kills leftover processes and removes the partial base backup.</summary>
     /// <remarks>

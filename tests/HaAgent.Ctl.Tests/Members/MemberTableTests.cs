@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Members;
@@ -161,11 +162,11 @@ public class MemberTableTests
     }
 
     [Theory]
-    [InlineData("running", "running")]
+    [InlineData("running", "\u001b[32mrunning\u001b[0m")]
     [InlineData("crashed", "\u001b[31mcrashed\u001b[0m")]
     [InlineData("start failed", "\u001b[31mstart failed\u001b[0m")]
     [InlineData("starting", "\u001b[33mstarting\u001b[0m")]
-    public async Task ColorsUnhealthyStatesOnTerminal(string state, string expected)
+    public async Task ColorsStatesOnTerminal(string state, string expected)
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["members/n1"] =
@@ -177,7 +178,25 @@ public class MemberTableTests
             Environment = new() { ["TERM"] = "xterm" },
         }.RunAsync("list", "batman");
         Assert.DoesNotContain('\u001b', plain);
-        Assert.Equal(plain.Replace($"| {state} ", $"| {expected} ", Ordinal), result.Out);
+        Assert.Contains($"| {expected} ", result.Out.Split('\n')[4], Ordinal);
+        Assert.Equal(plain, Regex.Replace(result.Out, @"\e\[[0-9;]+m", ""));
+    }
+
+    [Theory]
+    [InlineData(0, "\u001b[32m0\u001b[0m")]
+    [InlineData(1, "\u001b[33m1\u001b[0m")]
+    [InlineData(2, "\u001b[31m2\u001b[0m")]
+    public async Task ColorsRoleAndLag_UnlessNoColorIsSet(int mebibytes, string expected)
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", lsn: 67108960 - (mebibytes << 20));
+        var runner = new InProcessCtl(cluster) { OutputIsTerminal = true };
+        var lines = (await runner.RunAsync("list", "batman")).Out.Split('\n');
+        Assert.Contains("| \u001b[1;32mLeader\u001b[0m ", lines[3], Ordinal);
+        Assert.EndsWith($" {expected} |", lines[4], Ordinal);
+        Assert.DoesNotContain('\u001b', (await runner.RunAsync("list", "batman", "-f", "tsv")).Out);
+        runner.Environment["NO_COLOR"] = "1";
+        Assert.DoesNotContain('\u001b', (await runner.RunAsync("list", "batman")).Out);
     }
 
     [Fact]

@@ -127,6 +127,11 @@ internal static class StatusDocument
             extension["copied_bytes"] = copied.Value;
         }
 
+        if (node.Reading.BaseBackup is var (done, total))
+        {
+            extension["base_backup"] = new JsonObject { ["done_bytes"] = done.Value, ["total_bytes"] = total.Value };
+        }
+
         return extension;
     }
 

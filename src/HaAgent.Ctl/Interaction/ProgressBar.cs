@@ -1,0 +1,96 @@
+using HaAgent.Core.Formats;
+using static System.FormattableString;
+
+namespace HaAgent.Ctl.Interaction;
+
+/// <summary>Renders the progress of a copy as one line, with the rate and the remaining time if known.</summary>
+internal sealed class ProgressBar(string name, TimeProvider clock)
+{
+    private const int Width = 20;
+    private const double BytesPerMegabyte = 1_000_000;
+
+    /// <summary>The rate is the average over this time, so that it follows changes but does not flicker.</summary>
+    private static readonly TimeSpan RateWindow = TimeSpan.FromMinutes(1);
+
+    private readonly long _startedAt = clock.GetTimestamp();
+
+    /// <summary>When each recent byte count was first seen, oldest first.</summary>
+    private readonly List<(long At, long Bytes)> _samples = [];
+    private long? _total;
+    private string? _note;
+
+    /// <param name="done">The bytes copied so far; null if unknown.</param>
+    /// <param name="total">The estimated size in bytes; null if unknown.</param>
+    /// <param name="note">A problem to show after the progress, or null.</param>
+    public void Update(long? done, long? total, string? note)
+    {
+        (_total, _note) = (total, note);
+
+        // A smaller count means that the copy has started again.
+        if (done is not >= 0 || (_samples.Count > 0 && done < _samples[^1].Bytes))
+        {
+            _samples.Clear();
+        }
+
+        if (done is { } bytes and >= 0 && (_samples.Count == 0 || bytes != _samples[^1].Bytes))
+        {
+            _samples.Add((clock.GetTimestamp(), bytes));
+        }
+
+        while (_samples.Count > 2 && clock.GetElapsedTime(_samples[0].At) > RateWindow)
+        {
+            _samples.RemoveAt(0);
+        }
+    }
+
+    public string Render() =>
+        PrintableText.Escape($"{name}: {DescribeProgress()}{(_note is null ? "" : $" ({_note})")}");
+
+    private string DescribeProgress()
+    {
+        var elapsed = $"{FormatDuration(clock.GetElapsedTime(_startedAt).TotalSeconds)} elapsed";
+        if (_samples is not [.., var (_, done)])
+        {
+            return elapsed;
+        }
+
+        var rate = GetBytesPerSecond();
+        var speed = rate is null ? "" : Invariant($", {rate / BytesPerMegabyte:0.0} MB/s");
+        if (_total is not > 0)
+        {
+            return Invariant($"{done / BytesPerMegabyte:0} MB copied{speed}, {elapsed}");
+        }
+
+        // The total is an estimate, which a growing database can exceed.
+        var total = Math.Max(_total.Value, done);
+        var share = (double)done / total;
+        var bar = new string('#', (int)(share * Width)).PadRight(Width, '-');
+        var time = rate is null ? elapsed : $"{FormatDuration((total - done) / rate.Value)} left";
+        return Invariant(
+            $"[{bar}] {(int)(share * 100), 3}% {done / BytesPerMegabyte:0}/{total / BytesPerMegabyte:0} MB{speed}, {time}"
+        );
+    }
+
+    /// <summary>Returns the recent rate, or null until the byte count has changed once.</summary>
+    private double? GetBytesPerSecond()
+    {
+        if (_samples is not [var first, .., var last])
+        {
+            return null;
+        }
+
+        // A count that has not changed for longer than the usual interval lowers the rate, so that a stall is visible.
+        var measured = clock.GetElapsedTime(first.At, last.At);
+        var overdue = clock.GetElapsedTime(last.At) - (measured / (_samples.Count - 1));
+        var seconds = measured.TotalSeconds + Math.Max(0, overdue.TotalSeconds);
+        return seconds > 0 ? (last.Bytes - first.Bytes) / seconds : null;
+    }
+
+    private static string FormatDuration(double seconds)
+    {
+        var whole = (long)Math.Round(seconds);
+        return whole < 3600
+            ? Invariant($"{whole / 60}:{whole % 60:00}")
+            : Invariant($"{whole / 3600}:{whole / 60 % 60:00}:{whole % 60:00}");
+    }
+}
