@@ -54,6 +54,7 @@ need_cluster() {
   need etcd-server etcd
   need etcd-client etcdctl
   need haproxy haproxy
+  need pgbouncer pgbouncer
   need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg # for the download of Consul
 }
 

@@ -28,6 +28,8 @@ public static class InstalledPrograms
 
     public static string PgBackRest => Find("pgbackrest", package: "pgbackrest");
 
+    public static string PgBouncer => Find("pgbouncer", package: "pgbouncer");
+
     public static string PodmanCompose => Find("podman-compose", package: "podman-compose");
 
     public static string Prometheus => Find("prometheus", package: "prometheus");
