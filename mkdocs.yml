@@ -77,6 +77,7 @@ nav:
       - PostgreSQL parameters: postgresql-parameters.md
       - etcd: etcd.md
       - Consul: consul.md
+      - PgBouncer: pgbouncer.md
       - Security: security.md
       - Callbacks and custom methods: scripts.md
   - Reference:

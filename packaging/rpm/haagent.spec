@@ -35,7 +35,8 @@ fi
 %preun
 if [ "$1" -eq 0 ]; then
   /usr/libexec/haagent/stop-services haagent
-  systemctl --no-reload --quiet disable haagent.service haagent@.service || :
+  /usr/libexec/haagent/stop-services haagent-pgbouncer
+  systemctl --no-reload --quiet disable haagent.service haagent@.service haagent-pgbouncer.service || :
 fi
 
 %postun

@@ -67,6 +67,10 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int chown(string path, uint owner, uint group);
 
+    /// <summary>Changes the owner and the group of an open file. See fchown(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int fchown(int descriptor, uint owner, uint group);
+
     /// <summary>Reads an extended attribute and returns its length, or -1. See getxattr(2).</summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint getxattr(string path, string name, byte* value, nuint size);

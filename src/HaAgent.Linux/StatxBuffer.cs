@@ -16,6 +16,9 @@ public readonly struct StatxBuffer
     [FieldOffset(20)]
     public readonly uint Owner;
 
+    [FieldOffset(24)]
+    public readonly uint Group;
+
     [FieldOffset(28)]
     public readonly ushort Mode;
 

@@ -19,6 +19,7 @@ using HaAgent.Rest;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
+using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime;
 using HaAgent.Scripts;
 using HaAgent.Settings;
@@ -65,6 +66,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly EventRecorder _events;
+    private readonly PgBouncerService _poolers;
     private readonly AlarmThread _alarms = new();
 
     // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
@@ -142,6 +144,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _events = CreateEventRecorder();
+        _poolers = new PgBouncerService(
+            new(_dcs, _publishedStatus, Clock, log.CreateLogger(PgBouncerLog.Category)) { Progress = _events.Routing }
+        );
         _rest = CreateRestService();
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
@@ -152,6 +157,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             options.RunDirectory,
             seed
         );
+        _poolers.Apply(options.PgBouncer);
         _postmasterOutput = PostmasterLogForwarder.Start(
             options.Postgres.PostmasterLog,
             log.CreateLogger("HaAgent.Postgres.Postmaster")
@@ -243,6 +249,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
+        _poolers.Apply(reloaded.PgBouncer);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
@@ -285,7 +292,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        // The REST API closes first, because its requests use the DCS client and PostgreSQL.
+        // These close first, because they use the DCS client. The requests of the REST API also use PostgreSQL.
+        await _poolers.DisposeAsync();
         await _rest.DisposeAsync();
         _alarms.Dispose();
         await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -394,6 +402,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             PromiseFile = new PromiseFile(_options.Postgres, Clock),
             NodeRecordFile = nodeRecord,
             Scripts = _scripts,
+            Poolers = _poolers,
             Settings = _settings,
             StatusCache = _publishedStatus,
             Requests = _requestQueue,

@@ -6,6 +6,7 @@ using HaAgent.Guard;
 using HaAgent.Logging;
 using HaAgent.Postgres.Preflight;
 using HaAgent.ProcessOptions;
+using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime;
 using HaAgent.Settings;
 using HaAgent.Setup;
@@ -53,6 +54,11 @@ internal static class Program
         {
             return arguments.Command switch
             {
+                AgentArguments.AgentCommand.Run when arguments.FollowsLeader => await FollowLeaderCommand.RunAsync(
+                    arguments.ConfigPath
+                ),
+                AgentArguments.AgentCommand.Validate when arguments.FollowsLeader =>
+                    await FollowLeaderCommand.ValidateAsync(arguments.ConfigPath),
                 AgentArguments.AgentCommand.Validate => await ValidateCommand.RunAsync(arguments),
                 AgentArguments.AgentCommand.Generate or AgentArguments.AgentCommand.GenerateSample =>
                     await GenerateCommand.RunAsync(arguments),

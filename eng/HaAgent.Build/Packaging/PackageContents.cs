@@ -35,6 +35,7 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         var prefix = format == PackageFormat.Tar ? "/usr/local" : "/usr";
         tree.AddText($"{_usr}lib/systemd/system/haagent.service", SystemdUnits.CreateService(prefix));
         tree.AddText($"{_usr}lib/systemd/system/haagent@.service", SystemdUnits.CreateTemplate(prefix));
+        tree.AddText($"{_usr}lib/systemd/system/haagent-pgbouncer.service", SystemdUnits.CreateFollowerService(prefix));
         AddCompletions("haagent", "haagentctl");
         AddDocuments(build);
         if (format != PackageFormat.Tar)

@@ -3,7 +3,8 @@ using HaAgent.Build.Common;
 namespace HaAgent.Build.Packaging;
 
 /// <summary>
-/// Derives all units from <c>systemd/haagent.service</c>, so that they share the settings that protect PostgreSQL.
+/// Derives the units of agents from <c>systemd/haagent.service</c>, so that they share the settings that protect
+/// PostgreSQL.
 /// </summary>
 internal static class SystemdUnits
 {
@@ -14,6 +15,11 @@ internal static class SystemdUnits
     /// <summary>Returns <c>haagent@.service</c> for programs in <c>PREFIX/bin</c>.</summary>
     public static string CreateTemplate(string prefix) =>
         MakeTemplate(Derive($"{prefix}/bin/haagent", "/etc/haagent/%i.yml", "/etc/haagent/%i.env"));
+
+    /// <summary>Returns <c>haagent-pgbouncer.service</c>, which runs no PostgreSQL and has its own file.</summary>
+    public static string CreateFollowerService(string prefix) =>
+        File.ReadAllText(Path.Join(Paths.Root, "systemd/haagent-pgbouncer.service"))
+            .Replace("ExecStart=/usr/bin/", $"ExecStart={prefix}/bin/", StringComparison.Ordinal);
 
     /// <summary>Returns <c>patroni.service</c>, with the paths of Patroni's package in that format.</summary>
     public static string CreatePatroniService(PackageFormat format) =>

@@ -8,6 +8,13 @@ internal static class PostgresAuthenticationKeys
 {
     public static readonly string[] Users = ["superuser", "replication", "rewind"];
 
+    /// <summary>The dotted paths of all sections that have these keys, including the login for PgBouncer.</summary>
+    public static readonly string[] UserPaths =
+    [
+        .. Users.Select(user => "postgresql.authentication." + user),
+        "haagent.pgbouncer.authentication",
+    ];
+
     public static readonly string[] Keys =
     [
         "username",

@@ -66,10 +66,10 @@ public static class SecretFiles
     /// <summary>Returns the dotted paths of all secrets that the agent uses.</summary>
     internal static IEnumerable<string> GetAgentSecretPaths()
     {
-        foreach (var user in PostgresAuthenticationKeys.Users)
+        foreach (var user in PostgresAuthenticationKeys.UserPaths)
         {
-            yield return $"postgresql.authentication.{user}.password";
-            yield return $"postgresql.authentication.{user}.sslpassword";
+            yield return $"{user}.password";
+            yield return $"{user}.sslpassword";
         }
 
         foreach (var section in (string[])["restapi", "ctl"])

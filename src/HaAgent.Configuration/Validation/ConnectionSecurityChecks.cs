@@ -87,7 +87,7 @@ internal static class ConnectionSecurityChecks
 
     private static IEnumerable<(string Path, JsonObject Section)> GetUserSections(JsonObject root)
     {
-        foreach (var path in PostgresAuthenticationKeys.Users.Select(user => "postgresql.authentication." + user))
+        foreach (var path in PostgresAuthenticationKeys.UserPaths)
         {
             if (SettingTree.Find(root, path) is JsonObject section)
             {

@@ -61,6 +61,12 @@ public sealed record ClusterState
     /// <summary>The version of <c>/haagent/voluntary_failover</c>; see <see cref="VoluntaryFailover"/>.</summary>
     public DcsVersion VoluntaryFailoverVersion { get; init; }
 
+    /// <summary>The connection poolers that a leader has paused; null if the key is absent or unreadable.</summary>
+    public PoolerPause? PoolerPause { get; init; }
+
+    /// <summary>The version of <c>/haagent/pooler_pause</c>, even if its value is invalid.</summary>
+    public DcsVersion PoolerPauseVersion { get; init; }
+
     /// <summary>
     /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.
     /// </summary>

@@ -143,6 +143,7 @@ public enum DcsRecord
     Failsafe,
     Timelines,
     VoluntaryFailover,
+    PoolerPause,
 }
 
 /// <summary>The kinds of change that <see cref="IDcs.Changed"/> reports.</summary>

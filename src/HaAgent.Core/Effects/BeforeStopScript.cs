@@ -1,5 +1,4 @@
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
@@ -20,27 +19,11 @@ internal sealed class BeforeStopScript(IPostgresServer postgres, IOperatorScript
             return;
         }
 
-        // If the server crashes while the script runs, abandon the script so that it does not delay the restart.
         setPhase("before_stop");
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var script = scripts.RunAsync("before_stop", command, timeout, cancellation.Token);
-        var serverExit = postgres.WaitForExitAsync(Instant.Never, cancellation.Token);
-        await Task.WhenAny(script, serverExit);
-        cancellation.Cancel();
-        await IgnoreCancellationAsync(script);
-        await IgnoreCancellationAsync(serverExit);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
-
-    private static async Task IgnoreCancellationAsync(Task task)
-    {
-        try
-        {
-            await task;
-        }
-        catch (OperationCanceledException)
-        {
-            // Expected for the task that did not finish first.
-        }
+        await ServerExitRace.RunAsync(
+            postgres,
+            token => scripts.RunAsync("before_stop", command, timeout, token),
+            cancellationToken
+        );
     }
 }

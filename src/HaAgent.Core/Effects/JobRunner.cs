@@ -57,6 +57,13 @@ internal sealed class JobRunner(
     /// </summary>
     public required Func<LeaseGuardCommand> GetGuardCommand { get; init; }
 
+    /// <summary>The connection poolers that are paused before a planned shutdown of the primary, or null.</summary>
+    public IConnectionPoolers? Poolers
+    {
+        get => _steps.Poolers;
+        init => _steps.Poolers = value;
+    }
+
     public void Start(JobSpec spec)
     {
         Invariant.Check(Current is null, "one job at a time");
@@ -251,6 +258,7 @@ internal sealed class JobRunner(
         if (
             result
             is JobResult.Failed
+                or JobResult.Aborted
                 or JobResult.DivergenceChecked { Facts.Error.Length: > 0 }
                 or JobResult.Started { Outcome: StartOutcome.Failed or StartOutcome.DeadlinePassed }
                 or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }

@@ -60,6 +60,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
     public KillMeter Kills { get; init; } = new();
 
+    public IConnectionPoolers? Poolers { get; set; }
+
     private Instant Now => Instant.Now(clock);
 
     public async Task<JobResult> BootstrapAsync(
@@ -225,12 +227,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         CancellationToken cancellationToken
     )
     {
-        setPhase("checkpoint");
-        var checkpoint = await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
-        if (checkpoint.Succeeded && checkpoint.Duration > SecondCheckpointThreshold)
+        await RunCheckpointsAsync(setPhase, cancellationToken);
+
+        // A failover never waits for a pooler.
+        if (
+            !stop.IsManualFailover
+            && await PausePoolersAsync(stop.ForShutdown, setPhase, cancellationToken) is { } abort
+        )
         {
-            setPhase("second checkpoint");
-            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+            return abort;
         }
 
         await beforeStop.RunAsync(setPhase, cancellationToken);
@@ -292,6 +297,41 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             : new JobResult.Failed($"PostgreSQL {deadline.Description} and was shut down in immediate mode");
     }
 
+    private async Task RunCheckpointsAsync(Action<string> setPhase, CancellationToken cancellationToken)
+    {
+        setPhase("checkpoint");
+        var checkpoint = await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+        if (checkpoint.Succeeded && checkpoint.Duration > SecondCheckpointThreshold)
+        {
+            setPhase("second checkpoint");
+            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Pauses the connection poolers. This precedes <c>before_stop</c>, so that an aborted job has changed nothing.
+    /// </summary>
+    /// <returns>The result of the job if the primary must keep running; otherwise null.</returns>
+    private async Task<JobResult.Aborted?> PausePoolersAsync(
+        bool isAgentExiting,
+        Action<string> setPhase,
+        CancellationToken cancellationToken
+    )
+    {
+        if (Poolers is not { CanPause: true } poolers)
+        {
+            return null;
+        }
+
+        setPhase("pausing the poolers");
+        var obstacle = await ServerExitRace.RunAsync(
+            postgres,
+            token => poolers.PauseAsync(isAgentExiting, token),
+            cancellationToken
+        );
+        return obstacle is null ? null : new JobResult.Aborted(obstacle);
+    }
+
     /// <summary>Stops the server for a restart.</summary>
     /// <param name="reportSlowStop">
     /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
@@ -307,6 +347,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         {
             setPhase("checkpoint");
             await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+            if (await PausePoolersAsync(isAgentExiting: false, setPhase, cancellationToken) is { } abort)
+            {
+                return abort;
+            }
         }
 
         await beforeStop.RunAsync(setPhase, cancellationToken);
@@ -579,6 +623,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             JobResult.Done => "done",
             JobResult.Canceled => "canceled",
             JobResult.Failed failed => failed.Detail,
+            JobResult.Aborted aborted => aborted.Detail,
             JobResult.Started { Outcome: StartOutcome.Running } => "PostgreSQL is ready",
             JobResult.Started { Outcome: StartOutcome.StillStarting } => "PostgreSQL is still starting",
             JobResult.Started { Outcome: StartOutcome.DeadlinePassed } started => $"not started: {started.Detail}",

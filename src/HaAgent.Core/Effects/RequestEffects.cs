@@ -29,6 +29,9 @@ internal sealed class RequestEffects(
     /// </summary>
     private readonly Dictionary<PendingRequest, NodeName> _leaderChangeRequests = [];
 
+    /// <summary>The unfinished requests whose job was aborted, each with the reason for its response.</summary>
+    private readonly Dictionary<PendingRequest, string> _abortDetails = [];
+
     public void Admit(NodeView view, long id)
     {
         // Skip a request that the client has withdrawn: that client expects nothing to happen.
@@ -49,6 +52,18 @@ internal sealed class RequestEffects(
             var (outcome, text) = PromotionCheck.ToResponse(result);
             FindPending(check.RequestId)?.Finish(outcome, text);
         }
+
+        if (result is JobResult.Aborted aborted)
+        {
+            IEnumerable<PendingRequest> requests =
+                job is JobSpec.StopForRestart
+                    ? queue.GetPending().Where(IsAdmittedRestart)
+                    : _leaderChangeRequests.Keys;
+            foreach (var pending in requests)
+            {
+                _abortDetails[pending] = aborted.Detail;
+            }
+        }
     }
 
     /// <summary>
@@ -66,13 +81,13 @@ internal sealed class RequestEffects(
             )
             {
                 _leaderChangeRequests.Remove(pending);
-                pending.Finish(outcome, text);
+                Finish(pending, outcome, text);
             }
             else if (view.At - pending.ReceivedAt > LeaderChangeTimeout)
             {
                 // The client has timed out by now, so stop tracking the request.
                 _leaderChangeRequests.Remove(pending);
-                pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
+                Finish(pending, RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
             }
         }
     }
@@ -137,20 +152,23 @@ internal sealed class RequestEffects(
     {
         foreach (var pending in queue.GetPending())
         {
-            if (
-                pending is { IsAdmitted: true, Request: OperatorRequest.Restart }
-                && (view.State.Operation as Restart)?.RequestId != pending.Id
-            )
+            if (IsAdmittedRestart(pending) && (view.State.Operation as Restart)?.RequestId != pending.Id)
             {
                 var restartOutcome =
                     view.State.LastOperation is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
                         ? ended
                         : RestartOutcome.Failed;
                 var (outcome, text) = RequestResults.ForRestart(restartOutcome);
-                pending.Finish(outcome, text);
+                Finish(pending, outcome, text);
             }
         }
     }
+
+    private static bool IsAdmittedRestart(PendingRequest pending) =>
+        pending is { IsAdmitted: true, Request: OperatorRequest.Restart };
+
+    private void Finish(PendingRequest pending, RequestOutcome outcome, string text) =>
+        pending.Finish(outcome, _abortDetails.Remove(pending, out var detail) ? $"{text}: {detail}" : text);
 
     private async Task ScheduleSwitchoverAsync(NodeView view, PendingRequest pending, string value)
     {

@@ -27,6 +27,7 @@ internal static class NodeProblem
         ?? PromotionDeadline.DescribeProblem(view)
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
+        ?? view.Pooler?.Problem
         ?? FindLogicalSlotProblem(view)
         ?? FindMarginProblem(view);
 

@@ -133,6 +133,7 @@ internal sealed class Cycle(
             IsTick = _tickDue,
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,
+            Pooler = dependencies.Poolers?.Latest,
             Utc = dependencies.Clock.GetUtcNow(),
         };
     }

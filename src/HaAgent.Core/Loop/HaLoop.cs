@@ -108,6 +108,7 @@ public sealed class HaLoop : IDisposable
         dependencies.Postgres.Changed += _wake.Set;
         dependencies.Requests.Enqueued += _wake.Set;
         dependencies.Guard.Changed += _wake.Set;
+        dependencies.Poolers?.Changed += _wake.Set;
     }
 
     /// <summary>
@@ -184,6 +185,7 @@ public sealed class HaLoop : IDisposable
         )
         {
             GetGuardCommand = GetGuardCommandForPrimary,
+            Poolers = _dependencies.Poolers,
         };
         var failsafe = new FailsafeEffects(
             _dependencies.Peers,

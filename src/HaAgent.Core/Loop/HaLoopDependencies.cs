@@ -22,6 +22,9 @@ public sealed record HaLoopDependencies
     public required IPromiseFile PromiseFile { get; init; }
     public required INodeRecordFile NodeRecordFile { get; init; }
 
+    /// <summary>Null if the host process does not support connection poolers.</summary>
+    public IConnectionPoolers? Poolers { get; init; }
+
     public required IOperatorScripts Scripts { get; init; }
     public required ISettingsSource Settings { get; init; }
     public required StatusCache StatusCache { get; init; }

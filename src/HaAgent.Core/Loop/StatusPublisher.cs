@@ -96,6 +96,7 @@ internal sealed class StatusPublisher(
             HasOperation = view.State.Operation is not null,
             Guard = view.Guard,
             View = view,
+            Pooler = view.Pooler,
         };
 
     private NodeStatus AddMeasurements(NodeView view, NodeStatus status) =>

@@ -25,6 +25,11 @@ public sealed partial record NodeState
                 Divergence = Divergence.WithCheckDue(),
                 Peers = Peers.WithoutReadings(),
             },
+            JobSpec.StopForHandover stop when ended.Result is JobResult.Aborted => this with
+            {
+                AttemptedRequestVersion = stop.Request,
+            },
+            JobSpec.StopForRestart when ended.Result is JobResult.Aborted => this,
             JobSpec.StopForHandover stop => this with
             {
                 Server = Server.WithServerStopped(),

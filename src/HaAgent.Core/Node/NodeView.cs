@@ -43,6 +43,9 @@ public sealed record NodeView(
 
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
+    /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>
+    public PoolerReading? Pooler { get; init; }
+
     /// <summary>How long leases last in this cluster's DCS.</summary>
     public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
 

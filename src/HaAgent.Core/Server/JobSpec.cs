@@ -192,7 +192,10 @@ public abstract record JobSpec
     }
 
     /// <summary>Shuts the server down for a restart.</summary>
-    /// <param name="Checkpoint">Whether to run a checkpoint first, which shortens the shutdown.</param>
+    /// <param name="Checkpoint">
+    /// Whether to run a checkpoint first, which shortens the shutdown, and then to pause the connection poolers. Both
+    /// apply only to a primary.
+    /// </param>
     /// <param name="Timeout">
     /// How long to wait before switching to an immediate shutdown; null to wait while the shutdown makes progress.
     /// </param>
@@ -310,6 +313,9 @@ public abstract record JobResult
     }
 
     public sealed record Canceled : JobResult;
+
+    /// <summary>A job that was to stop the primary has left it running, because transactions were still open.</summary>
+    public sealed record Aborted(string Detail) : JobResult;
 
     /// <summary>The start attempt has ended. <see cref="Outcome"/> shows whether it succeeded.</summary>
     public sealed record Started(StartOutcome Outcome, string Detail) : JobResult;

@@ -156,6 +156,9 @@ public sealed record NodeStatus
     /// <summary>The state of the lease guard, the watchdog that fences the primary if the lease expires.</summary>
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
+    /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>
+    public PoolerReading? Pooler { get; init; }
+
     public LoopStatistics Statistics { get; init; } = LoopStatistics.None;
 
     /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>

@@ -66,6 +66,8 @@ public static class ClusterStateParser
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
+            PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
+            PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
             Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.

@@ -29,6 +29,8 @@ public sealed class DcsKeys
 
     internal const string VoluntaryFailover = "haagent/voluntary_failover";
 
+    internal const string PoolerPause = "haagent/pooler_pause";
+
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
     /// </summary>
@@ -68,6 +70,7 @@ public sealed class DcsKeys
             DcsRecord.Failsafe => Failsafe,
             DcsRecord.Timelines => Timelines,
             DcsRecord.VoluntaryFailover => VoluntaryFailover,
+            DcsRecord.PoolerPause => PoolerPause,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

@@ -22,7 +22,15 @@ internal static class AtomicFile
     /// </exception>
     /// <exception cref="UnauthorizedAccessException">Permission to write the file was denied.</exception>
     /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
-    public static void Write(string path, string content, UnixFileMode mode = OwnerOnly)
+    public static void Write(string path, string content, UnixFileMode mode = OwnerOnly) =>
+        Write(path, System.Text.Encoding.UTF8.GetBytes(content), mode, ownerTemplate: null);
+
+    /// <summary>Replaces an existing file of another program, and keeps the file's owner, group and mode.</summary>
+    /// <inheritdoc cref="Write(string, string, UnixFileMode)" path="/exception"/>
+    public static void Replace(string path, byte[] content) =>
+        Write(path, content, File.GetUnixFileMode(path), ownerTemplate: path);
+
+    private static void Write(string path, byte[] content, UnixFileMode mode, string? ownerTemplate)
     {
         var temporary = path + TemporarySuffix;
         File.Delete(temporary);
@@ -39,8 +47,13 @@ internal static class AtomicFile
             )
         )
         {
+            if (ownerTemplate is not null)
+            {
+                UnixFileSystem.CopyOwnership(ownerTemplate, file.SafeFileHandle);
+            }
+
             File.SetUnixFileMode(file.SafeFileHandle, mode);
-            file.Write(System.Text.Encoding.UTF8.GetBytes(content));
+            file.Write(content);
             file.Flush(flushToDisk: true);
         }
 

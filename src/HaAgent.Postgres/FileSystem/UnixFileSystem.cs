@@ -46,6 +46,26 @@ internal static unsafe class UnixFileSystem
 
     public static bool IsExecutable(string file) => File.Exists(file) && Libc.access(file, Libc.X_OK) == 0;
 
+    public static bool IsRegularFile(string path) =>
+        Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, out var status) == 0 && status.IsRegularFile;
+
+    /// <summary>
+    /// Gives an open file the owner and the group of another file, as far as this user may. Only root can change the
+    /// owner, and other users can choose only among their own groups.
+    /// </summary>
+    public static void CopyOwnership(string template, SafeHandle file)
+    {
+        const uint Unchanged = uint.MaxValue;
+        var descriptor = (int)file.DangerousGetHandle();
+        if (
+            Libc.statx(Libc.AT_FDCWD, template, 0, Libc.STATX_BASIC_STATS, out var status) == 0
+            && Libc.fchown(descriptor, status.Owner, status.Group) != 0
+        )
+        {
+            _ = Libc.fchown(descriptor, Unchanged, status.Group);
+        }
+    }
+
     /// <summary>Returns the owner and permission bits, or null if the path does not exist or is inaccessible.</summary>
     public static (uint Owner, UnixFileMode Mode)? Stat(string path)
     {

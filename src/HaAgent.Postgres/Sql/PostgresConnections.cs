@@ -104,6 +104,21 @@ internal sealed class PostgresConnections(
     public static SessionSource GetExplicitSource(UpstreamAddress address, UserCredentials user) =>
         GetRemoteSource(address, user, PostgresVersion.Unknown, mayBeSuperuser: true, RemoteStatementTimeoutMs);
 
+    /// <summary>Returns the source for a session that sends no startup options and no statements of its own.</summary>
+    public static SessionSource GetPlainSource(
+        string host,
+        int port,
+        UserCredentials user,
+        string database,
+        int timeoutSeconds
+    ) =>
+        new(() =>
+        {
+            var builder = CreateBuilder(host, port, user, database);
+            builder.Timeout = timeoutSeconds;
+            return Build(builder, user);
+        });
+
     /// <summary>Returns the source for a session on another server, with the credentials of the rewind user.</summary>
     /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     public SessionSource CreateRewindSource(UpstreamAddress leader, int statementTimeoutMs = RemoteStatementTimeoutMs)

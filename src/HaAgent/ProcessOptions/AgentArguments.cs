@@ -18,7 +18,11 @@ internal sealed record AgentArguments(
                haagent --validate-config [-i|--ignore-listen-port] [-p|--print] [CONFIG]
                haagent --generate-sample-config [FILE]
                haagent --generate-config [--dsn DSN] [FILE]
+               haagent --follow-leader [--validate-config] [CONFIG]
         """;
+
+    /// <summary>Whether to run or validate a follower for PgBouncer instead of an agent.</summary>
+    public bool FollowsLeader { get; init; }
 
     public enum AgentCommand
     {
@@ -73,6 +77,9 @@ internal sealed record AgentArguments(
                     break;
                 case "-i" or "--ignore-listen-port":
                     parsed = parsed with { IgnoreListenPort = true };
+                    break;
+                case "--follow-leader":
+                    parsed = parsed with { FollowsLeader = true };
                     break;
                 case "-p" or "--print":
                     parsed = parsed with { PrintConfig = true };

@@ -7,6 +7,7 @@ using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
+using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.ProcessOptions;
@@ -19,6 +20,7 @@ internal sealed record AgentOptions
     public required PostgresOptions Postgres { get; init; }
     public required RestApiOptions Rest { get; init; }
     public required CtlOptions Ctl { get; init; }
+    public PgBouncerOptions? PgBouncer { get; init; }
     public required LogOptions Log { get; init; }
 
     public required EventOptions Events { get; init; }
@@ -43,6 +45,7 @@ internal sealed record AgentOptions
             Postgres = postgres,
             Rest = rest,
             Ctl = CtlOptions.Read(root),
+            PgBouncer = PgBouncerOptions.Read(root),
             Log = LogOptions.Read(root),
             Events = ReadEvents(root),
             Bootstrap = BootstrapOptions.Read(root),
@@ -66,6 +69,7 @@ internal sealed record AgentOptions
             Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
             Rest = RestApiOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
+            PgBouncer = PgBouncerOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),
             Events = ReadEvents(local.Root),
             Watchdog = WatchdogOptions.Read(local.Root),

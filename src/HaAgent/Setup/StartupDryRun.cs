@@ -7,6 +7,7 @@ using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Guarding;
+using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
@@ -21,6 +22,9 @@ internal sealed record StartupDryRunResult(ImmutableArray<string> Problems, Immu
 {
     /// <summary>The backend of the DCS section, or null if that section is missing or has errors.</summary>
     public IDcsBackend? Dcs { get; init; }
+
+    /// <summary>The section <c>haagent.pgbouncer</c>, or null if it is missing or has errors.</summary>
+    public PgBouncerOptions? PgBouncer { get; init; }
 }
 
 /// <summary>
@@ -66,6 +70,9 @@ internal static class StartupDryRun
         var isDcsValid = errors.Count == 0;
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
         ReadCollectingErrors(local.Root, AgentOptions.ReadEvents, errors);
+        var errorsBeforePoolers = errors.Count;
+        var poolers = ReadCollectingErrors(local.Root, PgBouncerOptions.Read, errors);
+        poolers = errors.Count == errorsBeforePoolers ? poolers : null;
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
         {
             errors.Add(new ConfigurationException(rejected.Problem));
@@ -96,7 +103,11 @@ internal static class StartupDryRun
                 .Select(error => error.Message)
                 .Distinct(),
         ];
-        return new(problems, [.. warnings.Select(warning => "warning: " + warning)]) { Dcs = isDcsValid ? dcs : null };
+        return new(problems, [.. warnings.Select(warning => "warning: " + warning)])
+        {
+            Dcs = isDcsValid ? dcs : null,
+            PgBouncer = poolers,
+        };
     }
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)

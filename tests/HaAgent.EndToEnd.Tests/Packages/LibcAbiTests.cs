@@ -63,7 +63,7 @@ public partial class LibcAbiTests
             .. Describe<TimeSpec>("timespec", "tv_sec tv_nsec"),
             .. Describe<StatxBuffer>(
                 "statx",
-                "stx_mask stx_nlink stx_uid stx_mode stx_ino stx_btime.tv_sec stx_btime.tv_nsec stx_dev_major stx_dev_minor"
+                "stx_mask stx_nlink stx_uid stx_gid stx_mode stx_ino stx_btime.tv_sec stx_btime.tv_nsec stx_dev_major stx_dev_minor"
             ),
         ];
 

@@ -44,6 +44,7 @@ internal sealed record SimAgentEnvironment
     /// <summary>Called when the <c>pre_promote</c> script exits with code 0.</summary>
     public required Action OnPrePromoteSucceeded { get; init; }
     public required SimScriptBehavior ScriptBehavior { get; init; }
+    public required SimPoolerBehavior PoolerBehavior { get; init; }
     public required Func<string, SimAgent?> FindAgent { get; init; }
     public required Func<string, SimHost?> FindHost { get; init; }
     public required string BootstrapConfig { get; init; }
@@ -289,6 +290,7 @@ internal sealed class SimAgent
                     _environment.OnCallback,
                     _environment.OnPrePromoteSucceeded
                 ),
+                Poolers = new SimPoolers(_environment.PoolerBehavior, _clock),
                 Settings = settings,
                 StatusCache = StatusCache,
                 Requests = Requests,

@@ -74,6 +74,7 @@ internal sealed class SimCluster
     public ClusterPlan Plan { get; }
     public ViolationCollector Violations { get; }
     public SimScriptBehavior Scripts { get; }
+    public SimPoolerBehavior Poolers { get; } = new();
     public SimEtcd Etcd { get; }
     public ImmutableArray<SimHost> EtcdHosts { get; }
     public SimPostgresEnvironment Postgres { get; }

@@ -60,6 +60,7 @@ internal sealed class SimNode
             RecordFile = RecordFile,
             OnWriteRefused = (key, isDelete, call) => cluster.OnWriteRefused(this, key, isDelete, call),
             ScriptBehavior = cluster.Scripts,
+            PoolerBehavior = cluster.Poolers,
             OnPrePromoteSucceeded = () => cluster.OnPrePromoteSucceeded(this),
             OnCallback = callback => cluster.OnCallback(this, callback),
             FindAgent = name => cluster.Find(name)?.Agent,

@@ -61,6 +61,7 @@ internal sealed partial class ScenarioRunner
         (@"the first agent that decides (\w+) is shut down", (runner, groups) =>
             runner.OnDecision(null, groups[1].Value, node => node.Agent?.RequestShutdown())
         ),
+        (@"a long transaction blocks the poolers", (runner, _) => runner.Cluster.Poolers.HasLongTransaction = true),
         (@"the next pre_promote script fails", (runner, _) => runner.Cluster.Scripts.FailNextPrePromote = true),
         (@"the replies to (\w+)'s next (\d+) keepalives are lost", (runner, groups) =>
             runner.DropKeepAliveReplies(runner.GetNode(groups[1].Value), ParseInt(groups[2].Value))

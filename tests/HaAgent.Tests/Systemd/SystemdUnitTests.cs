@@ -58,6 +58,10 @@ public class SystemdUnitTests
         Assert.Contains(typoWarnings, warning => warning.Contains("'ExecReloaf'", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task FollowerUnitHasNoWarnings() =>
+        Assert.Empty(await VerifyUnitAsync(File.ReadAllText(Path.Join(UnitDirectory, "haagent-pgbouncer.service"))));
+
     /// <summary>
     /// Runs <c>systemd-analyze verify</c> on the unit in an otherwise empty root directory, and returns the warnings
     /// without their file locations.

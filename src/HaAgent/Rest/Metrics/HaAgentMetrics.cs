@@ -62,6 +62,7 @@ internal static class HaAgentMetrics
             Format(status?.Problem is null ? 0 : 1)
         );
         WriteFaults(metrics, status);
+        WritePooler(metrics, status?.Pooler);
         WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
         WriteTiming(metrics, status);
         WriteProcess(metrics, process);
@@ -77,6 +78,21 @@ internal static class HaAgentMetrics
                 .Where(fault => fault != WriteFault.None)
                 .Select(fault => (fault.ToLabel(), fault == status?.WriteFault ? "1" : "0"))
         );
+
+    private static void WritePooler(MetricsWriter metrics, PoolerReading? pooler)
+    {
+        if (pooler is null)
+        {
+            return;
+        }
+
+        metrics.WriteFlag("haagent_pgbouncer_up", "Value is 1 while the PgBouncer on this host responds.", pooler.IsUp);
+        metrics.WriteFlag(
+            "haagent_pgbouncer_follows_leader",
+            "Value is 1 while the PgBouncer on this host is known to point to the leader.",
+            pooler.FollowsLeader
+        );
+    }
 
     private static void WriteLease(MetricsWriter metrics, NodeStatus? status)
     {

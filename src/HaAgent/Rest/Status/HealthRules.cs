@@ -2,6 +2,7 @@ using System.Text.Json;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Core.Status;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Status;
@@ -24,9 +25,15 @@ internal static class HealthRules
     /// </summary>
     public static int GetStatusCode(ReportedNodeState node, Instant now, RequestTarget target)
     {
-        if (node.Status.IsStale(now))
+        var requiresPooler = target.GetParameter("pgbouncer") is not null;
+        if (node.Status.IsStale(now) || (requiresPooler && node.Status.Pooler is not { IsUp: true }))
         {
             return Unavailable;
+        }
+
+        if (target.Path is "/pgbouncer" or "/pgbouncer/")
+        {
+            return ToStatusCode(PoolerFollowsLeader(node.Status, now));
         }
 
         var path = target.Path == "/" ? "/primary" : target.Path;
@@ -104,6 +111,11 @@ internal static class HealthRules
         var maxLag = GetMaxLag(target) ?? node.Status.Settings.MaximumLagOnFailover.Value;
         return node.LeaderLsn.AheadOf(location).Value <= maxLag;
     }
+
+    /// <summary>An agent without the DCS would miss a leader change, unless none can happen.</summary>
+    private static bool PoolerFollowsLeader(NodeStatus status, Instant now) =>
+        status.Pooler is { IsUp: true, FollowsLeader: true }
+        && (status.GetRecentCluster(now) is not null || status.IsFailsafeActive || status.IsPaused);
 
     private static bool CanServeWrites(ReportedNodeState node, Instant now) =>
         now < node.Status.ServingUntil && node.Status.WriteFault == WriteFault.None;

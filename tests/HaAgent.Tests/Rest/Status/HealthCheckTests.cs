@@ -1,4 +1,5 @@
 using HaAgent.Core.Model;
+using HaAgent.Core.Server;
 using HaAgent.Core.Status;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
@@ -448,6 +449,39 @@ public class HealthCheckTests
             (await api.SendAsync("GET", "/replica")).Body,
             StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData("/pgbouncer", true, true, 200)]
+    [InlineData("/pgbouncer", true, false, 503)]
+    [InlineData("/pgbouncer", null, false, 503)]
+    [InlineData("/replica?pgbouncer=up", true, false, 200)]
+    [InlineData("/replica?pgbouncer=up", false, false, 503)]
+    [InlineData("/replica?pgbouncer=up", null, false, 503)]
+    [InlineData("/primary?pgbouncer=up", true, true, 503)]
+    [InlineData("/replica", false, false, 200)]
+    public async Task ChecksThePoolerOnRequest(string target, bool? isUp, bool followsLeader, int expected)
+    {
+        var pooler = isUp is { } up ? new PoolerReading(up, followsLeader, Problem: null) : null;
+        var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with { Pooler = pooler };
+        await using var api = await TestApiServer.StartAsync(node);
+        Assert.Equal(expected, (await api.SendAsync("OPTIONS", target)).Code);
+    }
+
+    [Theory]
+    [InlineData(false, 503)]
+    [InlineData(true, 200)]
+    public async Task PoolerCheckFailsWithoutTheDcs_UnlessFailsafeIsActive(bool isFailsafeActive, int expected)
+    {
+        var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with
+        {
+            Pooler = new(IsUp: true, FollowsLeader: true, Problem: null),
+            Cluster = null,
+            LastCluster = null,
+            IsFailsafeActive = isFailsafeActive,
+        };
+        await using var api = await TestApiServer.StartAsync(node);
+        Assert.Equal(expected, (await api.SendAsync("OPTIONS", "/pgbouncer")).Code);
     }
 
     [Fact]

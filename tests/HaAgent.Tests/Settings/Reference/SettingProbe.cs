@@ -40,6 +40,7 @@ internal sealed class SettingProbe : IDisposable
         ("consul.", "consul: {host: 127.0.0.1, consistency: default}"),
         ("consul.service_", "consul: {register_service: true}"),
         ("consul.verify", "consul: {scheme: https}"),
+        ("haagent.pgbouncer.", "haagent: {pgbouncer: {poolers: [pooler]}}"),
         ("restapi.authentication.", "restapi: {authentication: {username: a, password: b}}"),
         ("standby_cluster.", "standby_cluster: {host: source}"),
     ];

@@ -1,0 +1,237 @@
+using System.Globalization;
+using System.Security.Authentication;
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.PgBouncer;
+
+/// <summary>A row of <c>SHOW DATABASES</c>.</summary>
+/// <param name="Server">The address to which the pooler connects.</param>
+/// <param name="Connections">The number of open server connections.</param>
+public sealed record PooledDatabase(string Name, PoolerAddress Server, int Connections, bool IsPaused);
+
+/// <summary>A client of one PgBouncer's admin console. It connects on first use, and again after a failure.</summary>
+/// <remarks>
+/// Every method throws <see cref="PgBouncerException"/> if the pooler rejects a command or does not respond within two
+/// seconds. The class is not thread-safe. See "Admin console" in pgbouncer(1).
+/// </remarks>
+public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
+{
+    private const string AdminDatabase = "pgbouncer";
+    private const int AbandonedLoginSeconds = 10;
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+
+    private SqlSession? _session;
+
+    public PoolerAddress Address => address;
+
+    /// <summary>Returns the databases, except the admin console itself.</summary>
+    public async Task<IReadOnlyList<PooledDatabase>> GetDatabasesAsync(CancellationToken cancellationToken) =>
+        [
+            .. from row in await ShowAsync("DATABASES", cancellationToken)
+            where row("name") != AdminDatabase
+            select new PooledDatabase(
+                row("name"),
+                new PoolerAddress(row("host"), ToInteger(row("port"))),
+                ToInteger(row("current_connections")),
+                row("paused") == "1"
+            ),
+        ];
+
+    /// <summary>Returns the databases for which a server connection is being opened.</summary>
+    public async Task<IReadOnlyList<string>> GetConnectingDatabasesAsync(CancellationToken cancellationToken) =>
+        [
+            .. from row in await ShowAsync("POOLS", cancellationToken)
+            where ToInteger(row("sv_login")) > 0
+            select row("database"),
+        ];
+
+    /// <summary>Returns the databases in which a client still uses a server connection from before a reload.</summary>
+    public async Task<IReadOnlyList<string>> GetObsoleteDatabasesAsync(CancellationToken cancellationToken) =>
+        [
+            .. (await ShowAsync("SERVERS", cancellationToken))
+                .Where(row => row("close_needed") == "1" && row("state") == "active")
+                .Select(row => row("database"))
+                .Distinct(),
+        ];
+
+    /// <summary>Returns the values of PgBouncer's settings by name.</summary>
+    public async Task<IReadOnlyDictionary<string, string>> GetSettingsAsync(CancellationToken cancellationToken) =>
+        (await ShowAsync("CONFIG", cancellationToken))
+            .DistinctBy(row => row("key"))
+            .ToDictionary(row => row("key"), row => row("value"));
+
+    /// <summary>
+    /// Pauses a database, and returns without waiting for its transactions. Succeeds if the whole pooler is paused.
+    /// </summary>
+    public Task BeginPauseAsync(string database, CancellationToken cancellationToken) =>
+        ExecuteAsync([$"PAUSE {Quote(database)}"], ["already"], cancellationToken);
+
+    /// <summary>Resumes a database. Succeeds if the database is not paused or does not exist.</summary>
+    public Task ResumeAsync(string database, CancellationToken cancellationToken) =>
+        ExecuteAsync([$"RESUME {Quote(database)}"], ["not paused", "no such database"], cancellationToken);
+
+    /// <summary>Closes all client and server connections of a database that is not paused.</summary>
+    /// <returns>False if nothing was done, because the database is forwarding a cancel request.</returns>
+    public async Task<bool> TryDisconnectAsync(string database, CancellationToken cancellationToken)
+    {
+        // KILL crashes PgBouncer 1.18 while it forwards a cancel request.
+        var pools = (await ShowAsync("POOLS", cancellationToken)).Where(row => row("database") == database);
+        if (pools.Any(row => ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0))
+        {
+            return false;
+        }
+
+        // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
+        await ExecuteAsync(
+            [$"KILL {Quote(database)}", $"RESUME {Quote(database)}"],
+            ["already", "not paused"],
+            cancellationToken
+        );
+        return true;
+    }
+
+    public Task ReloadAsync(CancellationToken cancellationToken) => ExecuteAsync(["RELOAD"], [], cancellationToken);
+
+    /// <summary>Closes the connection. A later command opens a new one.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_session is { } session)
+        {
+            _session = null;
+            await session.DisposeAsync();
+        }
+    }
+
+    private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    private static int ToInteger(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    /// <summary>Returns each row as a function from column name to text, because the columns vary by version.</summary>
+    private async Task<IEnumerable<Func<string, string>>> ShowAsync(string subject, CancellationToken cancellationToken)
+    {
+        var (columns, rows) = await ExchangeAsync([$"SHOW {subject}"], [], cancellationToken);
+        return rows.Select<object?[], Func<string, string>>(row =>
+            name => Convert.ToString(row.ElementAtOrDefault(columns.IndexOf(name)), CultureInfo.InvariantCulture) ?? ""
+        );
+    }
+
+    /// <remarks>
+    /// PgBouncer delays its response to <c>PAUSE</c> for as long as a transaction is open, but still executes later
+    /// commands. The rows of the appended command prove that the commands before it have been executed.
+    /// </remarks>
+    private Task<SimpleQueryResult> ExecuteAsync(
+        string[] commands,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    ) => ExchangeAsync([.. commands, "SHOW VERSION"], harmlessErrors, cancellationToken);
+
+    /// <summary>Sends the commands, of which only the last returns rows, and returns those rows.</summary>
+    private async Task<SimpleQueryResult> ExchangeAsync(
+        string[] commands,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    )
+    {
+        using var timeout = new CancellationTokenSource(ResponseTimeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        try
+        {
+            _session ??= await OpenAsync(linked.Token);
+            var stream = _session.TakeStream();
+            await SimpleQueryProtocol.SendAsync(stream, commands, linked.Token);
+            return await ReadRowsAsync(stream, harmlessErrors, linked.Token);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Npgsql throws exceptions of many types if another kind of server listens at the address.
+            var step = _session is null ? "the login" : commands[0];
+            await DisposeAsync();
+            cancellationToken.ThrowIfCancellationRequested();
+            throw Describe(e, step);
+        }
+    }
+
+    /// <summary>
+    /// Npgsql ignores cancellation while it waits for a hung server during the login. Such a login is abandoned, and
+    /// ends with its own, longer timeout.
+    /// </summary>
+    private async Task<SqlSession> OpenAsync(CancellationToken cancellationToken)
+    {
+        var source = PostgresConnections.GetPlainSource(
+            address.Host,
+            address.Port,
+            user,
+            AdminDatabase,
+            AbandonedLoginSeconds
+        );
+        var login = SqlSession.OpenAsync(source, clock, TimeSpan.FromSeconds(AbandonedLoginSeconds), cancellationToken);
+        try
+        {
+            return await login.WaitAsync(cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            _ = CloseWhenOpenAsync(login);
+            throw;
+        }
+    }
+
+    private static async Task CloseWhenOpenAsync(Task<SqlSession> login)
+    {
+        await ((Task)login).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (login.IsCompletedSuccessfully)
+        {
+            await (await login).DisposeAsync();
+        }
+    }
+
+    private static async Task<SimpleQueryResult> ReadRowsAsync(
+        Stream stream,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            try
+            {
+                if (await SimpleQueryProtocol.ReadAsync(stream, cancellationToken) is { Columns.Count: > 0 } result)
+                {
+                    return result;
+                }
+            }
+            catch (PostgresException e)
+                when (harmlessErrors.Any(text => e.MessageText.Contains(text, StringComparison.Ordinal)))
+            {
+                // The database is already in the requested state.
+            }
+        }
+    }
+
+    private PgBouncerException Describe(Exception error, string step)
+    {
+        var cause = error.GetBaseException();
+        var reason = error switch
+        {
+            PostgresException rejection => rejection.MessageText,
+            TimeoutException or OperationCanceledException => "timed out",
+            _ => cause.Message,
+        };
+        reason = PrintableText.Excerpt(reason.TrimEnd('.'), maxLength: 300);
+
+        // An NpgsqlException without a cause reports a missing password or missing TLS support.
+        return error is PostgresException || cause is NpgsqlException or AuthenticationException
+            ? new PgBouncerException(
+                $"PgBouncer at {address} did not accept {step} for the user {user}: {reason}. Check {PgBouncerOptions.Section}.authentication, and admin_users and auth_file in pgbouncer.ini",
+                error
+            )
+            : new PgBouncerException($"PgBouncer at {address} does not respond: {reason}", error)
+            {
+                IsUnreachable = true,
+            };
+    }
+}

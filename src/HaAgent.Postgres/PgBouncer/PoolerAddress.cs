@@ -1,0 +1,44 @@
+using System.Globalization;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Postgres.PgBouncer;
+
+/// <summary>The address of a pooler, or of the server to which a pooler connects.</summary>
+/// <param name="Host">A host name, an IP address without brackets, or the directory of a Unix socket.</param>
+public sealed record PoolerAddress(string Host, int Port)
+{
+    private const int DefaultPoolerPort = 6432;
+    private const int DefaultPostgresPort = 5432;
+    private const string SocketPrefix = ".s.PGSQL.";
+
+    /// <summary>Parses a pooler's <c>HOST</c> or <c>HOST:PORT</c>. Returns null if the text is invalid.</summary>
+    public static PoolerAddress? Parse(string text) => Create(ValueParsers.ParseHostAndPort(text, DefaultPoolerPort));
+
+    /// <summary>Returns the server address in a member's <c>conn_url</c>, or null if it has no valid one.</summary>
+    public static PoolerAddress? FromConnUrl(string? url) => Create(MemberUrl.GetAddress(url, DefaultPostgresPort));
+
+    /// <summary>Parses a path such as <c>/tmp/.s.PGSQL.6432</c>. Returns null if it is not a socket's path.</summary>
+    internal static PoolerAddress? ParseSocket(string path) =>
+        Path.GetFileName(path).Split(SocketPrefix) is ["", var suffix]
+        && ushort.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+        && port > 0
+        && PrintableText.IsPrintable(path)
+            ? new PoolerAddress(Path.GetDirectoryName(path)!, port)
+            : null;
+
+    /// <summary>Returns <c>HOST:PORT</c>, or the path of the socket.</summary>
+    public override string ToString() =>
+        Host switch
+        {
+            ['/', ..] => Path.Join(Host, FormattableString.Invariant($"{SocketPrefix}{Port}")),
+            _ when Host.Contains(':', StringComparison.Ordinal) => FormattableString.Invariant($"[{Host}]:{Port}"),
+            _ => FormattableString.Invariant($"{Host}:{Port}"),
+        };
+
+    // The host may come from the DCS, and is written to PgBouncer's configuration without quotes.
+    private static PoolerAddress? Create((string Host, int Port)? address) =>
+        address is ({ Length: > 0 and <= PrintableText.MaxNameLength } host, > 0 and var port)
+        && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':' or '%')
+            ? new PoolerAddress(host, port)
+            : null;
+}

@@ -1,0 +1,173 @@
+using System.Runtime.InteropServices;
+using System.Threading.Channels;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Validation;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
+using HaAgent.Dcs;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Logging;
+using HaAgent.Postgres.PgBouncer;
+using HaAgent.Runtime;
+using HaAgent.Systemd;
+
+namespace HaAgent.Routing.PgBouncer;
+
+/// <summary>
+/// Implements <c>--follow-leader</c>, which keeps a PgBouncer on a host without PostgreSQL pointed to the leader.
+/// </summary>
+internal static class FollowLeaderCommand
+{
+    private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
+    private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FirstLeaderTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The follower has no lease. This timing lets it notice a lost DCS server within a few seconds, which matters if
+    /// that server was on the primary's host.
+    /// </summary>
+    private static readonly Timing DcsTiming = new(
+        Ttl: TimeSpan.FromSeconds(20),
+        LoopWait: TimeSpan.FromSeconds(2),
+        RetryTimeout: TimeSpan.FromSeconds(3)
+    );
+
+    /// <summary>Runs until SIGTERM or SIGINT, and returns the exit code.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static async Task<int> RunAsync(string? configPath)
+    {
+        var signals = Channel.CreateUnbounded<PosixSignal>();
+        using var terminate = Forward(PosixSignal.SIGTERM, signals);
+        using var interrupt = Forward(PosixSignal.SIGINT, signals);
+        using var hangUp = Forward(PosixSignal.SIGHUP, signals);
+        using var systemd = SdNotify.FromEnvironment();
+        var options = FollowerOptions.Load(configPath);
+        using var log = new AgentLog(options.Log, Clock);
+        var logger = log.CreateLogger(PgBouncerLog.Category);
+        PgBouncerLog.Following(logger, ProductVersion.Current, options.Local.Scope, options.Dcs.Name);
+        foreach (var notice in options.Local.Warnings.Concat(options.Log.Notices))
+        {
+            HostLog.Notice(logger, notice);
+        }
+
+        await using (var dcs = options.Dcs.Start(DcsTiming, Clock, new Random(), log.CreateLogger("HaAgent.Dcs")))
+        {
+            var context = new PoolerContext(dcs, new StatusCache(), Clock, logger) { IsFollower = true };
+            await using var service = new PgBouncerService(context);
+            service.Apply(options.PgBouncer);
+            systemd.SendReady();
+            _ = context.RunInBackground(() => WarnIfNoLeaderAsync(context, options));
+            while (await signals.Reader.ReadAsync() == PosixSignal.SIGHUP)
+            {
+                await ReloadAsync(configPath, log, dcs, service);
+            }
+        }
+
+        return log.Close(LogCloseTimeout) ? 0 : ExitCodes.LogIncomplete;
+    }
+
+    /// <summary>Implements <c>--follow-leader --validate-config</c>, and returns the exit code.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static async Task<int> ValidateAsync(string? configPath)
+    {
+        var options = FollowerOptions.Load(configPath);
+        var findings = (await PoolerCheck.RunAsync(options.PgBouncer, Clock, CancellationToken.None)).ToList();
+        await using var dcs = options.Dcs.OpenForOperator(Clock);
+        var reading = await dcs.ReadFreshAsync(Instant.Now(Clock) + FirstLeaderTimeout, CancellationToken.None);
+        if (reading is not DcsReading.Available { Cluster: var cluster })
+        {
+            findings.Add(new($"{dcs.Name} at {dcs.Address} cannot be read: {dcs.LastFailure}", IsError: true));
+        }
+        else if (cluster.Members.IsEmpty)
+        {
+            var message = $"the cluster {options.Local.Scope} has no members in {dcs.Name}. Check scope and namespace";
+            findings.Add(new(message, IsError: false));
+        }
+
+        foreach (var finding in findings)
+        {
+            await Console.Error.WriteLineAsync(finding.ToString());
+        }
+
+        return findings.Exists(finding => finding.IsError) ? ExitCodes.ConfigurationError : 0;
+    }
+
+    private static PosixSignalRegistration Forward(PosixSignal signal, Channel<PosixSignal> signals) =>
+        PosixSignalRegistration.Create(signal, context =>
+        {
+            context.Cancel = true;
+            signals.Writer.TryWrite(signal);
+        });
+
+    private static async Task WarnIfNoLeaderAsync(PoolerContext context, FollowerOptions options)
+    {
+        await Task.Delay(FirstLeaderTimeout, Clock);
+        if (context.FindTarget() is null)
+        {
+            PgBouncerLog.NoLeader(context.Logger, options.Local.Scope, options.Dcs.Name);
+        }
+    }
+
+    private static async Task ReloadAsync(string? configPath, AgentLog log, IAgentDcs dcs, PgBouncerService service)
+    {
+        var logger = log.CreateLogger(PgBouncerLog.Category);
+        try
+        {
+            var options = FollowerOptions.Load(configPath);
+            log.Apply(options.Log);
+            service.Apply(options.PgBouncer);
+            await dcs.ReloadAsync(options.Dcs, CancellationToken.None);
+            PgBouncerLog.Reloaded(logger);
+        }
+        catch (ConfigurationException e)
+        {
+            PgBouncerLog.NotReloaded(logger, e.Message);
+        }
+    }
+
+    private sealed record FollowerOptions(
+        LocalConfiguration Local,
+        IDcsBackend Dcs,
+        PgBouncerOptions PgBouncer,
+        LogOptions Log
+    )
+    {
+        public static FollowerOptions Load(string? configPath)
+        {
+            var local = LocalConfiguration.Load(configPath, ProcessEnvironment.Capture());
+            LocalConfigurationChecks.RequireReloadable(local.Root);
+            if (local.Scope.Length == 0)
+            {
+                throw new ConfigurationException(
+                    "scope",
+                    value: null,
+                    "is missing. Set it to the name of the cluster."
+                );
+            }
+
+            if (DcsSections.Find(local.Root) is not var (name, section))
+            {
+                throw new ConfigurationException(
+                    "etcd3",
+                    null,
+                    "is missing. Copy the DCS section from a member's file."
+                );
+            }
+
+            if (PgBouncerOptions.Read(local.Root) is not { DatabasesFile: not null } pooler)
+            {
+                throw new ConfigurationException(
+                    $"{PgBouncerOptions.Section}.databases_file",
+                    value: null,
+                    "is missing. Set it to the file whose databases follow the leader."
+                );
+            }
+
+            var dcs = DcsFactory.Create(name, section, local.Scope, local.Namespace, memberName: "");
+            return new FollowerOptions(local, dcs, pooler, LogOptions.Read(local.Root));
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.PgBouncer;
+
+namespace HaAgent.Routing.PgBouncer;
+
+/// <summary>A result of <see cref="PoolerCheck"/>.</summary>
+/// <param name="IsError">Whether the finding fails <c>--validate-config</c>.</param>
+internal sealed record PoolerFinding(string Message, bool IsError)
+{
+    /// <summary>Whether the periodic probe of the local pooler reports the same problem.</summary>
+    public bool IsFoundByProbe { get; init; }
+
+    public override string ToString() => IsError ? Message : $"warning: {Message}";
+}
+
+/// <summary>Compares the settings with the database file and with the running poolers. Changes nothing.</summary>
+internal static class PoolerCheck
+{
+    private const double MaxLoginRetrySeconds = 2;
+
+    public static async Task<IReadOnlyList<PoolerFinding>> RunAsync(
+        PgBouncerOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        PoolerAddress?[] addresses = [options.Address, .. options.Poolers ?? []];
+        var findings = await Task.WhenAll(
+            addresses
+                .OfType<PoolerAddress>()
+                .Distinct()
+                .Select(address => CheckPoolerAsync(address, options, clock, cancellationToken))
+        );
+        return [.. CheckFile(options), .. findings.SelectMany(list => list)];
+    }
+
+    private static PoolerFinding[] CheckFile(PgBouncerOptions options)
+    {
+        try
+        {
+            if (options.DatabasesFile is { } path)
+            {
+                new PgBouncerDatabasesFile(path, options.Databases).Check();
+            }
+
+            return [];
+        }
+        catch (PgBouncerException e)
+        {
+            return [new PoolerFinding(e.Message, IsError: true)];
+        }
+    }
+
+    private static async Task<List<PoolerFinding>> CheckPoolerAsync(
+        PoolerAddress address,
+        PgBouncerOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        var isLocal = address == options.Address;
+        await using var console = new PgBouncerConsole(address, options.User, clock);
+        try
+        {
+            var settings = await console.GetSettingsAsync(cancellationToken);
+            return isLocal && options.DatabasesFile is null && options.Poolers?.Contains(address) != true
+                ? []
+                : [.. CheckSettings(address, options, settings)];
+        }
+        catch (PgBouncerException e)
+        {
+            // Another host may be down for maintenance, which is no fault of this configuration.
+            var setting = $"{PgBouncerOptions.Section}.{(isLocal ? "address" : "poolers")}";
+            return [new($"{setting}: {e.Message}", IsError: isLocal || !e.IsUnreachable) { IsFoundByProbe = isLocal }];
+        }
+    }
+
+    private static IEnumerable<PoolerFinding> CheckSettings(
+        PoolerAddress address,
+        PgBouncerOptions options,
+        IReadOnlyDictionary<string, string> settings
+    )
+    {
+        var user = options.User.Username;
+        var admins = settings.GetValueOrDefault("admin_users", "").Split(',', StringSplitOptions.TrimEntries);
+        if (user != PgBouncerOptions.BuiltInUser && !admins.Contains(user))
+        {
+            yield return new PoolerFinding(
+                $"{PgBouncerOptions.Section}.authentication.username = '{user}': PgBouncer at {address} lets this user only read. Add the user to admin_users in pgbouncer.ini",
+                IsError: true
+            );
+        }
+
+        var retry = settings.GetValueOrDefault("server_login_retry");
+        if (ValueParsers.ParseReal(retry) > MaxLoginRetrySeconds)
+        {
+            yield return new PoolerFinding(
+                $"PgBouncer at {address} has server_login_retry = {retry}, so it can reject clients for that many seconds after a failover. Set it to 1 in pgbouncer.ini",
+                IsError: false
+            );
+        }
+    }
+}

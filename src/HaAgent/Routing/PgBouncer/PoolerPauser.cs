@@ -1,0 +1,266 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Status;
+using HaAgent.Postgres.PgBouncer;
+
+namespace HaAgent.Routing.PgBouncer;
+
+/// <summary>
+/// Pauses the poolers once, before the local primary stops. <see cref="PoolerResumer"/> resumes them.
+/// </summary>
+/// <param name="status">The agent's status from before the job that stops the primary has ended.</param>
+internal sealed class PoolerPauser(
+    PoolerContext context,
+    PgBouncerOptions options,
+    NodeStatus status,
+    PoolerResumer resumer
+)
+{
+    /// <summary>
+    /// The share of <c>ttl</c> for which a pause may last. The rest is left for resuming the poolers.
+    /// </summary>
+    private const double ShareOfTtl = 0.75;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ServerLoginTimeout = TimeSpan.FromMilliseconds(250);
+
+    private readonly Instant _calledAt = context.Now;
+    private readonly TimeSpan _limit = status.Settings.Ttl * ShareOfTtl;
+
+    /// <summary>At least half of the limit is left for the switchover or the restart itself.</summary>
+    private TimeSpan DrainTimeout => options.PauseTimeout < _limit / 2 ? options.PauseTimeout : _limit / 2;
+
+    /// <inheritdoc cref="HaAgent.Core.Server.IConnectionPoolers.PauseAsync"/>
+    public async Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
+    {
+        if (context.Cluster is not { } cluster)
+        {
+            PgBouncerLog.NotPaused(
+                context.Logger,
+                "the DCS is unavailable, so no other member could resume the poolers"
+            );
+            return null;
+        }
+
+        var hasSuccessor = cluster.Members.Any(m => m.Name != status.Name && m.IsRunning && !m.Tags.NoFailover);
+        if (
+            (isAgentExiting && !hasSuccessor)
+            || PoolerAddress.FromConnUrl(cluster.FindMember(status.Name)?.ConnUrl) is not { } primary
+        )
+        {
+            return null;
+        }
+
+        var consoles = GetAddresses(cluster).Select(address => context.CreateConsole(address, options)).ToList();
+        try
+        {
+            var surveys = await Task.WhenAll(
+                consoles.Select(pooler => SurveyAsync(pooler, primary, cancellationToken))
+            );
+            return await RecordAndPauseAsync(surveys, cancellationToken) is { } obstacle
+                ? HandleObstacle(obstacle, isAgentExiting)
+                : null;
+        }
+        finally
+        {
+            await Task.WhenAll(consoles.Select(console => console.DisposeAsync().AsTask()));
+        }
+    }
+
+    private IEnumerable<PoolerAddress> GetAddresses(ClusterState cluster) =>
+        options.Poolers
+        ?? cluster
+            .Members.Select(member => PoolerAddress.FromConnUrl(member.ConnUrl))
+            .OfType<PoolerAddress>()
+            // Without a list of poolers, the options always have a local one.
+            .Select(server => server with { Port = options.Address!.Port })
+            .Distinct();
+
+    private string? HandleObstacle(string obstacle, bool isAgentExiting)
+    {
+        if (!isAgentExiting && !options.TerminatesOnTimeout)
+        {
+            return $"{obstacle}; end the long transactions, or set haagent.pgbouncer.on_pause_timeout to terminate";
+        }
+
+        PgBouncerLog.Terminating(context.Logger, obstacle);
+        return null;
+    }
+
+    /// <summary>Finds the databases that point to the primary, while no client is waiting yet.</summary>
+    private async Task<Survey> SurveyAsync(
+        PgBouncerConsole console,
+        PoolerAddress primary,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            var databases = (await console.GetDatabasesAsync(cancellationToken))
+                .Where(database => database.Server == primary && options.Selects(database.Name))
+                .Where(database => PrintableText.IsName(database.Name))
+                .ToList();
+            if (databases.Count == 0)
+            {
+                var problem = $"no database of PgBouncer at {console.Address} points to this primary ({primary})";
+                PgBouncerLog.NotPaused(context.Logger, problem);
+            }
+
+            return new Survey(console, databases);
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.NotPaused(context.Logger, e.Message);
+            return new Survey(console, []);
+        }
+    }
+
+    /// <returns>A description of the transactions that are still open after the timeout, or null.</returns>
+    private async Task<string?> RecordAndPauseAsync(Survey[] surveys, CancellationToken cancellationToken)
+    {
+        var pause = new PoolerPause(resumer.CreatePauseId(), status.Name, context.Clock.GetUtcNow(), _limit, []);
+        var recordedAt = context.Now;
+        try
+        {
+            var outcome = await new PoolerPauseKey(context).ChangeAsync(
+                earlier =>
+                {
+                    pause = pause with { Poolers = Plan(surveys, earlier) };
+                    return pause.Poolers.IsEmpty ? earlier : pause;
+                },
+                cancellationToken
+            );
+            if (outcome != WriteOutcome.Written)
+            {
+                PgBouncerLog.NotPaused(context.Logger, "the DCS has not confirmed the write of haagent/pooler_pause");
+                return null;
+            }
+
+            return await PauseAllAsync(surveys, pause, recordedAt + DrainTimeout, cancellationToken);
+        }
+        finally
+        {
+            resumer.FinishOwn(pause, _calledAt, recordedAt, options);
+        }
+    }
+
+    /// <summary>Lists the databases to resume later, which excludes those that an operator has paused.</summary>
+    /// <param name="earlier">An unfinished pause. Its entries for the configured poolers are taken over.</param>
+    private static ImmutableArray<PausedPooler> Plan(Survey[] surveys, PoolerPause? earlier) =>
+        [
+            .. from survey in surveys
+            let address = survey.Console.Address.ToString()
+            let running = survey.Databases.Where(database => !database.IsPaused).Select(database => database.Name)
+            let names = running.Union(earlier?.Find(address)?.Databases ?? []).ToImmutableArray()
+            where !names.IsEmpty
+            select new PausedPooler(address, names),
+        ];
+
+    private async Task<string?> PauseAllAsync(
+        Survey[] surveys,
+        PoolerPause pause,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var pauses = (
+            from survey in surveys
+            let listed = pause.Find(survey.Console.Address.ToString())?.Databases ?? []
+            let names = listed.Intersect(survey.Databases.Select(database => database.Name)).ToList()
+            where names.Count > 0
+            select (survey.Console, Names: names)
+        ).ToList();
+        if (pauses.Count == 0)
+        {
+            return null;
+        }
+
+        PgBouncerLog.Pausing(context.Logger, string.Join(", ", pauses.Select(entry => entry.Console.Address)));
+        var obstacles = await Task.WhenAll(
+            pauses.Select(entry => PauseOneAsync(entry.Console, entry.Names, deadline, cancellationToken))
+        );
+        return Array.Find(obstacles, obstacle => obstacle is not null);
+    }
+
+    private async Task<string?> PauseOneAsync(
+        PgBouncerConsole console,
+        List<string> names,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await WaitForServerLoginsAsync(console, names, cancellationToken);
+
+            // An agent that was frozen must not pause a pooler after another member has resumed it.
+            var expiresAt = deadline - DrainTimeout + _limit;
+            foreach (var name in names.TakeWhile(_ => context.Now < expiresAt))
+            {
+                await console.BeginPauseAsync(name, cancellationToken);
+            }
+
+            return await WaitForTransactionsAsync(console, names, deadline, cancellationToken);
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.NotPaused(context.Logger, e.Message);
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// PgBouncer counts a server login that a pause interrupts as failed, and would then reject clients after the
+    /// pause until its next attempt.
+    /// </summary>
+    private async Task WaitForServerLoginsAsync(
+        PgBouncerConsole console,
+        List<string> names,
+        CancellationToken cancellationToken
+    )
+    {
+        var deadline = context.Now + ServerLoginTimeout;
+        while (
+            (await console.GetConnectingDatabasesAsync(cancellationToken)).Any(names.Contains) && context.Now < deadline
+        )
+        {
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// A paused database closes each server connection that is not in use. Polling for that distinguishes a long
+    /// transaction from a hung pooler, which waiting for the response to <c>PAUSE</c> would not.
+    /// </summary>
+    private async Task<string?> WaitForTransactionsAsync(
+        PgBouncerConsole console,
+        List<string> names,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            var isLastPoll = context.Now >= deadline;
+            var databases = await console.GetDatabasesAsync(cancellationToken);
+            if (databases.FirstOrDefault(db => db.Connections > 0 && names.Contains(db.Name)) is not { } busy)
+            {
+                return null;
+            }
+
+            if (isLastPoll)
+            {
+                var noun = busy.Connections == 1 ? "connection" : "connections";
+                return FormattableString.Invariant(
+                    $"PgBouncer at {console.Address} still uses {busy.Connections} server {noun} for the database {busy.Name} after {DrainTimeout.TotalSeconds:0.##} s"
+                );
+            }
+
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    private sealed record Survey(PgBouncerConsole Console, List<PooledDatabase> Databases);
+}

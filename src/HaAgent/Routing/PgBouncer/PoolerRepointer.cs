@@ -1,0 +1,207 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.PgBouncer;
+
+namespace HaAgent.Routing.PgBouncer;
+
+/// <summary>Probes the pooler on this host, and keeps it pointed to the leader. Not thread-safe.</summary>
+internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions options, PoolerAddress address)
+    : IAsyncDisposable
+{
+    /// <summary>
+    /// The connection is kept, because PgBouncer logs each login. It is not kept forever, because a PgBouncer that is
+    /// shutting down may wait for all of its clients.
+    /// </summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(30);
+
+    /// <summary>How often a reload is repeated while it has no effect.</summary>
+    private static readonly TimeSpan ReloadRetryInterval = TimeSpan.FromSeconds(10);
+
+    private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
+    private Instant _reconnectAt;
+    private Instant _mayReloadAt;
+    private bool _hasFileChanged;
+    private bool _mayUseFormerLeader;
+    private PoolerTarget? _applied;
+    private string? _loggedProblem;
+
+    public PgBouncerOptions Options => options;
+
+    /// <summary>The last leader that accepted writes. The pooler keeps its address while there is none.</summary>
+    public PoolerTarget? Target { get; set; }
+
+    /// <summary>
+    /// Corrects the database file and reloads the pooler if necessary, and returns the pooler's state.
+    /// </summary>
+    public async Task<PoolerReading> UpdateAsync(CancellationToken cancellationToken)
+    {
+        var previous = Target;
+        Target = context.FindTarget() ?? Target;
+        var isMonitoredOnly = options.DatabasesFile is null;
+        using var step = Target == previous || isMonitoredOnly ? null : context.Progress?.Begin();
+        try
+        {
+            // Write the file first, so that a pooler that is down starts with the right address.
+            var (entries, problem) = UpdateFile();
+            var databases = await ProbeAsync(cancellationToken);
+            if (problem is null && !isMonitoredOnly && Target is { } target)
+            {
+                problem = await ApplyAsync(target, entries, databases, cancellationToken);
+            }
+
+            Report(problem);
+            return new PoolerReading(
+                IsUp: true,
+                FollowsLeader: isMonitoredOnly || (problem is null && Target is not null),
+                problem is null ? null : "PgBouncer cannot be pointed to the leader; see the member's log"
+            );
+        }
+        catch (PgBouncerException e)
+        {
+            Report(e.Message);
+            return e.IsUnreachable
+                ? new(IsUp: false, FollowsLeader: false, "PgBouncer does not respond; see the member's log")
+                : new(
+                    IsUp: true,
+                    isMonitoredOnly,
+                    "PgBouncer rejects the agent's login or commands; see the member's log"
+                );
+        }
+    }
+
+    public ValueTask DisposeAsync() => _console.DisposeAsync();
+
+    private (IReadOnlyList<string> Entries, string? Problem) UpdateFile()
+    {
+        if (options.DatabasesFile is not { } path || Target is not { } target)
+        {
+            return ([], null);
+        }
+
+        try
+        {
+            var (entries, hasChanged) = new PgBouncerDatabasesFile(path, options.Databases).PointTo(target.Server);
+            _hasFileChanged |= hasChanged;
+            return (entries, null);
+        }
+        catch (PgBouncerException e)
+        {
+            return ([], e.Message);
+        }
+    }
+
+    private async Task<IReadOnlyList<PooledDatabase>> ProbeAsync(CancellationToken cancellationToken)
+    {
+        if (context.Now < _reconnectAt)
+        {
+            try
+            {
+                return await _console.GetDatabasesAsync(cancellationToken);
+            }
+            catch (PgBouncerException)
+            {
+                // The pooler may have been restarted, so only a new connection shows whether it is down.
+            }
+        }
+
+        await _console.DisposeAsync();
+        _reconnectAt = Instant.Zero;
+        var databases = await _console.GetDatabasesAsync(cancellationToken);
+        _reconnectAt = context.Now + ConnectionLifetime;
+        return databases;
+    }
+
+    /// <summary>Reloads the pooler if it does not use the file's content.</summary>
+    /// <returns>A message if the pooler still does not point to the target; otherwise null.</returns>
+    private async Task<string?> ApplyAsync(
+        PoolerTarget target,
+        IReadOnlyList<string> entries,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        // The console does not show the fallback entry, and an earlier process may have died before its reload.
+        var isFallbackUnverified = _applied is null && entries.Contains(PgBouncerDatabasesFile.Fallback);
+        var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
+        if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
+        {
+            await _console.ReloadAsync(cancellationToken);
+            (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            databases = await _console.GetDatabasesAsync(cancellationToken);
+        }
+
+        if (FindOutdatedEntry(target, entries, databases) is { } entry)
+        {
+            return $"PgBouncer at {address} has not loaded the database {entry} from {options.DatabasesFile}. "
+                + "Check that pgbouncer.ini includes this file, and has no later entry with that name";
+        }
+
+        _mayReloadAt = Instant.Zero;
+        if (_applied != target)
+        {
+            _mayUseFormerLeader |= _applied is not null && _applied.Name != target.Name;
+            _applied = target;
+            PgBouncerLog.Repointed(context.Logger, address, target.Name, target.Server);
+        }
+
+        if (_mayUseFormerLeader)
+        {
+            _mayUseFormerLeader = !await TryDisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// A server that was stopped has closed its connections. Connections that are still in use lead to a lost or frozen
+    /// host, and would fill the pool until TCP times out.
+    /// </summary>
+    /// <returns>False if the step must be repeated later.</returns>
+    private async Task<bool> TryDisconnectFromFormerLeaderAsync(
+        PoolerTarget target,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        var following = databases
+            .Where(database => database.Server == target.Server && !database.IsPaused && options.Selects(database.Name))
+            .Select(database => database.Name);
+        var isComplete = true;
+        foreach (var name in following.Intersect(await _console.GetObsoleteDatabasesAsync(cancellationToken)))
+        {
+            if (await _console.TryDisconnectAsync(name, cancellationToken))
+            {
+                PgBouncerLog.Disconnected(context.Logger, name);
+            }
+            else
+            {
+                isComplete = false;
+            }
+        }
+
+        return isComplete;
+    }
+
+    private static string? FindOutdatedEntry(
+        PoolerTarget target,
+        IReadOnlyList<string> entries,
+        IReadOnlyList<PooledDatabase> databases
+    ) =>
+        entries
+            .Except(databases.Where(database => database.Server == target.Server).Select(database => database.Name))
+            .FirstOrDefault(name => name != PgBouncerDatabasesFile.Fallback);
+
+    private void Report(string? problem)
+    {
+        if (problem is not null && problem != _loggedProblem)
+        {
+            PgBouncerLog.Problem(context.Logger, problem);
+        }
+        else if (problem is null && _loggedProblem is not null)
+        {
+            PgBouncerLog.Recovered(context.Logger, address);
+        }
+
+        _loggedProblem = problem;
+    }
+}

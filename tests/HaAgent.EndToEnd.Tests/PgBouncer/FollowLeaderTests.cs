@@ -1,0 +1,138 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.PgBouncer;
+using HaAgent.Testing.Processes;
+using Npgsql;
+
+namespace HaAgent.EndToEnd.Tests.PgBouncer;
+
+/// <summary>Tests a PgBouncer that <c>haagent --follow-leader</c> keeps pointed to the leader.</summary>
+public class FollowLeaderTests : PoolerTestBase
+{
+    private string FollowerFile => Path.Join(Cluster.RootDirectory, "follower.yml");
+
+    [Fact]
+    public async Task FollowsSwitchoverAndFailover_DespiteHungPoolerAndDcsOutage()
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                UseWitness = false,
+                TtlSeconds = 40,
+                Consul = new() { MinimumSessionTtl = TimeSpan.FromSeconds(2) },
+            }
+        );
+        var password = Cluster.Nodes[0].Configuration.SuperuserPassword;
+        var pooler = await PgBouncerServer.StartAsync(Path.Join(Cluster.RootDirectory, "p"), password);
+        Poolers.Add(pooler);
+        await using var hung = await PgBouncerServer.StartAsync(Path.Join(Cluster.RootDirectory, "h"), password);
+        foreach (var node in Cluster.Nodes)
+        {
+            PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(local: null, [pooler, hung]));
+        }
+
+        await AssertWrongPasswordIsNamedAsync(pooler);
+
+        // The follower starts without the DCS, and has only the fallback entry.
+        await File.WriteAllTextAsync(pooler.DatabasesFile, "[databases]\n* = host=127.0.0.1 port=1 dbname=postgres\n");
+        await Cluster.Dcs.KillAllAsync();
+        await using var follower = StartFollower(pooler);
+        await Eventually.HoldsAsync("the follower runs", LongTimeout, () =>
+            follower.ReadOutputTail().Contains("follows the leader", StringComparison.Ordinal)
+        );
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
+        await Cluster.StartAgentsAsync();
+        await Eventually.HoldsAsync("the follower has reloaded the pooler", LongTimeout, () =>
+            follower.ReadOutputTail().Contains("now points to the leader", StringComparison.Ordinal)
+        );
+
+        using var stop = new CancellationTokenSource();
+        await using var idleClient = await ConnectAsync(pooler);
+        var client = WriteUntilAsync(pooler, stop.Token);
+        var leader = await WaitUntilServingAsync();
+        hung.Process.Freeze();
+        Assert.Equal(200, (await SwitchOverAsync(leader)).StatusCode);
+        leader = await WaitUntilServingAsync();
+        await stop.CancelAsync();
+        await client;
+
+        await AssertFailoverFreesThePoolAsync(leader, pooler);
+        follower.Send(Signal.Terminate);
+        Assert.Equal(0, await follower.WaitForExitAsync(LongTimeout));
+    }
+
+    private async Task AssertFailoverFreesThePoolAsync(TestNode leader, PgBouncerServer pooler)
+    {
+        await WaitForCandidatesAsync(leader);
+        await leader.Rest.PatchConfigAsync(
+            new()
+            {
+                ["ttl"] = 8,
+                ["loop_wait"] = 1,
+                ["retry_timeout"] = 3,
+            }
+        );
+        await Cluster.WaitForTtlAsync(8, LongTimeout);
+        await using var transaction = await BeginLongTransactionAsync(pooler);
+        await leader.KillAgentAndGuardAsync();
+        foreach (var process in leader.GetPostgresProcesses())
+        {
+            LinuxProcesses.Send(process.Pid, Signal.Stop);
+        }
+
+        var commit = ExecuteAsync(transaction, "COMMIT");
+
+        var error = await Assert.ThrowsAnyAsync<NpgsqlException>(() => commit);
+        Assert.IsNotType<TimeoutException>(error.InnerException);
+        await using var connection = await ConnectAsync(pooler);
+        await ExecuteAsync(connection, "SELECT txid_current()");
+    }
+
+    private async Task AssertWrongPasswordIsNamedAsync(PgBouncerServer pooler)
+    {
+        WriteFollowerFile(pooler, new() { ["username"] = PgBouncerServer.AdminUser, ["password"] = "mistyped" });
+
+        var result = await CommandRunner.RunAsync(
+            AgentBinaries.Agent,
+            ["--follow-leader", "--validate-config", FollowerFile],
+            LongTimeout,
+            unprivileged: true
+        );
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("password authentication failed", result.Err, StringComparison.Ordinal);
+        Assert.DoesNotContain("mistyped", result.Err, StringComparison.Ordinal);
+    }
+
+    /// <summary>The follower has PgBouncer's user ID, so it needs no password on the Unix socket.</summary>
+    private ChildProcess StartFollower(PgBouncerServer pooler)
+    {
+        WriteFollowerFile(pooler, authentication: null);
+        return ChildProcess.Start(
+            new ChildProcessSpec(AgentBinaries.Agent, ["--follow-leader", FollowerFile])
+            {
+                LogFile = Path.Join(Cluster.RootDirectory, "follower.log"),
+            }
+        );
+    }
+
+    private void WriteFollowerFile(PgBouncerServer pooler, JsonObject? authentication)
+    {
+        var document = Cluster.Nodes[0].Configuration.DcsSection.DeepClone();
+        document["scope"] = Cluster.Scope;
+        document["haagent"] = new JsonObject
+        {
+            ["pgbouncer"] = new JsonObject
+            {
+                ["address"] = pooler.SocketPath,
+                ["databases_file"] = pooler.DatabasesFile,
+                ["authentication"] = authentication,
+            },
+        };
+        File.WriteAllText(FollowerFile, document.ToJsonString());
+        ServiceUser.TakeOwnership(FollowerFile);
+    }
+}

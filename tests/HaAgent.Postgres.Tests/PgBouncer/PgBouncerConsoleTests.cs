@@ -1,0 +1,127 @@
+using System.Text.Json.Nodes;
+using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Settings;
+using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.PgBouncer;
+
+namespace HaAgent.Postgres.Tests.PgBouncer;
+
+/// <summary>Tests the client of the admin console against a real PgBouncer.</summary>
+public sealed class PgBouncerConsoleTests : IDisposable
+{
+    private const string Database = PgBouncerServer.Database;
+
+    private readonly TempDirectory _directory = TempDirectory.Create("pooler");
+    private readonly ScaledTimeouts _clock = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Dispose();
+
+    [Theory]
+    [InlineData("md5", false)]
+    [InlineData("scram-sha-256", false)]
+    [InlineData("scram-sha-256", true)]
+    public async Task PausesAndResumes_WithTheRightPasswordOnly(string method, bool useSocket)
+    {
+        await using var pooler = await StartAsync($"auth_type = {method}");
+        var address = (useSocket ? PoolerAddress.ParseSocket(pooler.SocketPath) : PoolerAddress.Parse(pooler.Address))!;
+        await using var console = Connect(address, []);
+        await using var intruder = Connect(address, new() { ["password"] = "wrong" });
+
+        await console.BeginPauseAsync(Database, Token);
+        var paused = await console.GetDatabasesAsync(Token);
+        await console.ResumeAsync(Database, Token);
+        await console.ResumeAsync(Database, Token);
+        await console.ResumeAsync("no \"such\" database", Token);
+        var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync(Token));
+
+        Assert.Equal([new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true)], paused);
+        Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
+        Assert.False(error.IsUnreachable, error.Message);
+        Assert.Contains("authentication failed", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task VerifiesTheCertificate()
+    {
+        var certificates = TestCertificates.Create(_directory.CreateSubdirectory("tls"));
+        var others = TestCertificates.Create(_directory.CreateSubdirectory("other"));
+        await using var pooler = await StartAsync(
+            $"""
+            auth_type = scram-sha-256
+            client_tls_sslmode = require
+            client_tls_cert_file = {certificates.ServerCertificate}
+            client_tls_key_file = {certificates.ServerKey}
+            """
+        );
+        var address = PoolerAddress.Parse(pooler.Address)!;
+        await using var trusting = Connect(address, VerifyWith(certificates));
+        await using var distrusting = Connect(address, VerifyWith(others));
+
+        Assert.Single(await trusting.GetDatabasesAsync(Token));
+        var error = await Assert.ThrowsAsync<PgBouncerException>(() => distrusting.GetDatabasesAsync(Token));
+        Assert.Contains("not trusted", error.Message, StringComparison.Ordinal);
+
+        static JsonObject VerifyWith(TestCertificates authority) =>
+            new() { ["sslmode"] = "verify-full", ["sslrootcert"] = authority.CaCertificate };
+    }
+
+    [Fact]
+    public async Task LeavesThePauseOfTheWholePooler()
+    {
+        await using var pooler = await StartAsync();
+        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await pooler.RunAsync("PAUSE");
+
+        await console.BeginPauseAsync(Database, Token);
+        await console.ResumeAsync(Database, Token);
+        Assert.True(await console.TryDisconnectAsync(Database, Token));
+
+        // This command fails unless the pooler is still paused.
+        await pooler.RunAsync("RESUME");
+        Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
+    }
+
+    [Fact]
+    public async Task TimesOutAndReconnects_WhenThePoolerHangs()
+    {
+        await using var pooler = await StartAsync();
+        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await console.ReloadAsync(Token);
+
+        pooler.Process.Freeze();
+        _clock.Factor = 0.1;
+        var duringCommand = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync(Token));
+        var duringLogin = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync(Token));
+        _clock.Factor = ScaledTimeouts.Generous;
+        pooler.Process.Thaw();
+
+        Assert.True(duringCommand.IsUnreachable && duringLogin.IsUnreachable);
+        Assert.Single(await console.GetDatabasesAsync(Token));
+    }
+
+    private Task<PgBouncerServer> StartAsync(string settings = "") =>
+        PgBouncerServer.StartAsync(_directory.GetFilePath("p"), superuserPassword: "unused", settings);
+
+    private PgBouncerConsole Connect(PoolerAddress address, JsonObject login)
+    {
+        login["username"] = PgBouncerServer.AdminUser;
+        login["password"] ??= PgBouncerServer.AdminPassword;
+        return new PgBouncerConsole(address, UserCredentials.Read(login, "test"), _clock);
+    }
+
+    /// <summary>
+    /// Scales the console's timeout, so that the tests neither wait for it nor fail on a busy machine.
+    /// </summary>
+    private sealed class ScaledTimeouts : TimeProvider
+    {
+        public const double Generous = 30;
+
+        public double Factor { get; set; } = Generous;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime * Factor, period);
+    }
+}
