@@ -109,6 +109,11 @@ need_container_tools() {
   need runc runc
 }
 
+need_browser() {
+  # Ubuntu offers Chromium only as a snap, under another name. The test of the web page is skipped there.
+  grep -qsx ID=ubuntu /etc/os-release || need chromium chromium
+}
+
 need_virtual_machine() {
   need busybox-static busybox
   need cpio cpio
@@ -131,6 +136,7 @@ find_missing_packages() {
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'test --all '* | 'e2e '*) need_container_tools && need_deployment_tools && need prometheus promtool ;;&
+    'test --all '* | 'e2e '*) need_browser ;;&
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;&
     'test --all '*) need_systemd_host ;;

@@ -65,6 +65,7 @@ nav:
       - Troubleshooting: troubleshooting.md
       - Monitoring: monitoring.md
       - Events and webhooks: events.md
+      - Web page: web.md
       - Automatic failover: failover.md
       - Synchronous replication: synchronous-replication.md
       - Replication slots: replication-slots.md

@@ -26,6 +26,7 @@ using HaAgent.Settings;
 using HaAgent.Startup;
 using HaAgent.Systemd;
 using HaAgent.Upgrade;
+using HaAgent.Web;
 
 namespace HaAgent;
 
@@ -71,6 +72,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
     private readonly RestService _rest;
+    private readonly WebService _web;
     private readonly StatusCache _publishedStatus = new();
     private readonly RequestQueue _requestQueue = new(Clock);
 
@@ -148,6 +150,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             new(_dcs, _publishedStatus, Clock, log.CreateLogger(PgBouncerLog.Category)) { Progress = _events.Routing }
         );
         _rest = CreateRestService();
+        _web = new WebService(new(_identity, _dcs, _publishedStatus, _settings, Clock), _rest.Started, log);
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
             _logger,
@@ -170,6 +173,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         try
         {
+            _web.Apply(_options.Web, _options.Ctl, _options.Dcs);
             var nameCheck = CreateNameCheck();
             var joinCheck = await CreateJoinCheckAsync(nameCheck);
             if (!await joinCheck.CanJoinAsync(_shutdown.Token))
@@ -251,6 +255,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _events.ApplyOptions(reloaded.Events);
         _poolers.Apply(reloaded.PgBouncer);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
+        _web.Apply(reloaded.Web, reloaded.Ctl, reloaded.Dcs);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
         {
@@ -294,6 +299,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         // These close first, because they use the DCS client. The requests of the REST API also use PostgreSQL.
         await _poolers.DisposeAsync();
+        await _web.DisposeAsync();
         await _rest.DisposeAsync();
         _alarms.Dispose();
         await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);

@@ -41,6 +41,26 @@ public abstract class BackendContractTests : DcsContractTests
         });
 
     [Fact]
+    public Task ListsClustersOfTheNamespace() =>
+        TestAsync(async () =>
+        {
+            var member = StartAgent("leader");
+            await member.AcquireAsync(Deadline, Cancellation);
+            await member.WriteMemberAsync("{}", Deadline, Cancellation);
+            await using var neighbor = OpenForOperator(_scope + "2/0");
+            await WriteConfigAsync(neighbor, "{}");
+
+            var listing = await CreateBackend(_scope, "a").ListClustersAsync(Clock, Deadline, Cancellation);
+
+            Assert.Equal(
+                [(_scope, "leader", true), (_scope + "2/0", "", false)],
+                listing
+                    .Clusters.Where(cluster => cluster.Name.StartsWith(_scope, StringComparison.Ordinal))
+                    .Select(cluster => (cluster.Name, string.Join(',', cluster.Members), cluster.HasLeader))
+            );
+        });
+
+    [Fact]
     public async Task PassesServerCheck() =>
         Assert.Empty((await CreateBackend(_scope, "a").CheckServersAsync(Clock, Cancellation)).Errors);
 

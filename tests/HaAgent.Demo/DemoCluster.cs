@@ -16,12 +16,15 @@ internal static class DemoCluster
             Dcs = dcs,
             UseHaProxy = true,
             UseWitness = false,
+            UseWebPage = true,
             Password = Password,
+            RestPassword = Password,
             PreferredPorts = new PreferredPorts(
                 Rest: 8008,
                 Postgres: 5432,
                 Dcs: dcs == TestDcsKind.Consul ? 8500 : 2379,
-                new HaProxyPorts(Write: 5000, Read: 5001, Stats: 7000)
+                new HaProxyPorts(Write: 5000, Read: 5001, Stats: 7000),
+                Web: 8080
             ),
         };
 
@@ -32,6 +35,8 @@ internal static class DemoCluster
         Console.WriteLine(
             $"""
 
+            Web page:   {string.Join(' ', cluster.Nodes.Select(n => n.Configuration.WebUrl))}
+                        (for actions: user {RestClient.Username}, password {Password})
             Primary:    PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.WritePort} -U postgres
             Replicas:   PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.ReadPort} -U postgres
             HAProxy:    {haproxy.StatsUrl}

@@ -108,6 +108,10 @@ internal sealed record EnvironmentOverlay(
             ),
             "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.HasHaAgentPrefix =>
                 new VariableTarget("haagent." + name.ToLowerInvariant(), VariableType.Text),
+            "WEB_LISTEN" or "WEB_READ_ONLY" when variable.HasHaAgentPrefix => new VariableTarget(
+                "haagent.web." + name["WEB_".Length..].ToLowerInvariant(),
+                VariableType.Text
+            ),
             "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget(
                 "kubernetes.retriable_http_codes",
                 VariableType.List

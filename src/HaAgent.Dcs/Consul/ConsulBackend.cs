@@ -1,9 +1,14 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Validation;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Records;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Consul;
 
@@ -20,6 +25,17 @@ internal sealed class ConsulBackend(ConsulOptions options) : IDcsBackend
         ConsulDcs.Start(options, new CacheTiming(timing.Ttl, timing.LoopWait, timing.RetryTimeout), clock, log);
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new ConsulOperatorDcs(options, clock);
+
+    public async Task<NamespaceListing> ListClustersAsync(
+        TimeProvider clock,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        using var connection = new ConsulConnection(options, CacheTiming.Default, clock, NullLogger.Instance);
+        var paths = await new ConsulKeyStore(connection).ListNamespaceAsync(new(deadline, cancellationToken));
+        return paths.HasFailed ? new NamespaceListing([], paths.Error.Message) : NamespaceParser.Parse(paths.Value);
+    }
 
     public Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
         ConsulServerCheck.RunAsync(options, clock, cancellationToken);

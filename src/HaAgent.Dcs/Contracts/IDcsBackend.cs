@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -19,6 +20,12 @@ public interface IDcsBackend
 
     /// <summary>Creates a connection for <c>haagentctl</c>. It has no lease and does no background work.</summary>
     IOperatorDcs OpenForOperator(TimeProvider clock);
+
+    /// <summary>
+    /// Lists the clusters in this cluster's namespace. Reads only the names of keys, on a connection of its own.
+    /// Failures are returned, not thrown.
+    /// </summary>
+    Task<NamespaceListing> ListClustersAsync(TimeProvider clock, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Checks the settings against the servers, for <c>--validate-config</c>. Changes nothing.</summary>
     Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken);

@@ -1,8 +1,12 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Records;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Etcd;
 
@@ -19,6 +23,18 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
         EtcdDcs.Start(options, new CacheTiming(timing.Ttl, timing.LoopWait, timing.RetryTimeout), clock, random, log);
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new EtcdOperatorDcs(options, clock);
+
+    public async Task<NamespaceListing> ListClustersAsync(
+        TimeProvider clock,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        using var client = new EtcdClient(options, CacheTiming.Default, clock, new Random(), NullLogger.Instance);
+        return await client.ListNamespaceAsync(deadline, cancellationToken) is { } paths
+            ? NamespaceParser.Parse(paths)
+            : new NamespaceListing([], client.LastFailure);
+    }
 
     public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
         new(await EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken));

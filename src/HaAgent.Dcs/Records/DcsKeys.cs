@@ -42,9 +42,15 @@ public sealed class DcsKeys
     /// </param>
     public DcsKeys(string @namespace, string scope)
     {
-        var parts = $"{@namespace}/{scope}".Split('/', StringSplitOptions.RemoveEmptyEntries);
-        Prefix = $"/{string.Join('/', parts)}/";
+        NamespacePrefix = ToPrefix(@namespace);
+        Prefix = ToPrefix($"{@namespace}/{scope}");
+
+        static string ToPrefix(string path) =>
+            "/" + string.Concat(path.Split('/', StringSplitOptions.RemoveEmptyEntries).Select(part => part + "/"));
     }
+
+    /// <summary>The common prefix of the keys of all clusters in the namespace. It ends with a slash.</summary>
+    public string NamespacePrefix { get; }
 
     /// <summary>The common prefix of all keys of the cluster. It ends with a slash.</summary>
     public string Prefix { get; }

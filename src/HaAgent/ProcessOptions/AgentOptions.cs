@@ -19,6 +19,7 @@ internal sealed record AgentOptions
     public required IDcsBackend Dcs { get; init; }
     public required PostgresOptions Postgres { get; init; }
     public required RestApiOptions Rest { get; init; }
+    public required WebOptions Web { get; init; }
     public required CtlOptions Ctl { get; init; }
     public PgBouncerOptions? PgBouncer { get; init; }
     public required LogOptions Log { get; init; }
@@ -44,6 +45,7 @@ internal sealed record AgentOptions
             Dcs = DcsFactory.Create(sectionName, section, local.Scope, local.Namespace, local.Name.Value),
             Postgres = postgres,
             Rest = rest,
+            Web = WebOptions.Read(root),
             Ctl = CtlOptions.Read(root),
             PgBouncer = PgBouncerOptions.Read(root),
             Log = LogOptions.Read(root),
@@ -68,6 +70,7 @@ internal sealed record AgentOptions
                 : Dcs,
             Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
             Rest = RestApiOptions.Read(local.Root),
+            Web = WebOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
             PgBouncer = PgBouncerOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),

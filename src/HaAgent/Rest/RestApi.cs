@@ -95,6 +95,12 @@ internal sealed class RestApi : IAsyncDisposable
     /// </summary>
     public string ApiUrl => _options.ApiUrl;
 
+    /// <summary>The TLS settings in force. The web page uses them too.</summary>
+    public TlsAcceptor Tls => _tls;
+
+    /// <summary>The access rules in force. The web page uses them too.</summary>
+    public AccessRules Access => _router.Access!; // StartAsync has set them.
+
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
 
     /// <summary>

@@ -21,11 +21,15 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
     private readonly ILogger _logger = dependencies.LoggerFactory.CreateLogger("HaAgent.Rest");
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly CancellationTokenSource _disposing = new();
+    private readonly TaskCompletionSource<RestApi> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private RestApiOptions _options = options;
     private Task? _moveTask;
     private volatile RestApi? _api;
 
     public bool IsListening => _api is not null;
+
+    /// <summary>Completes when the API is listening.</summary>
+    public Task<RestApi> Started => _started.Task;
 
     /// <summary>Starts the API unless it is already listening.</summary>
     /// <exception cref="ConfigurationException">The API cannot listen, or a certificate file is unusable.</exception>
@@ -36,6 +40,7 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
         {
             _api ??= await RestApi.StartAsync(dependencies, _options, cancellationToken);
             publishApiUrl(_api.ApiUrl);
+            _started.TrySetResult(_api);
         }
         finally
         {

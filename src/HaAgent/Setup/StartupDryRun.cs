@@ -68,6 +68,7 @@ internal static class StartupDryRun
         }
 
         var isDcsValid = errors.Count == 0;
+        ReadCollectingErrors(local.Root, WebOptions.Read, errors);
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
         ReadCollectingErrors(local.Root, AgentOptions.ReadEvents, errors);
         var errorsBeforePoolers = errors.Count;

@@ -26,12 +26,18 @@ public sealed record AgentConfiguration
 
     public string Address => Host?.Address ?? "127.0.0.1";
 
+    /// <summary>The port of the web page, or null if the page is off.</summary>
+    public int? WebPort { get; init; }
+
+    public string? WebUrl => WebPort is null ? null : $"http://{Address}:{WebPort}/";
+
     /// <summary>The address range, in CIDR notation, from which <c>pg_hba.conf</c> accepts TCP connections.</summary>
     public string AllowedClients { get; init; } = "127.0.0.1/32";
 
     public string BinDirectory { get; init; } = PostgresInstallation.BinDirectory;
     public string SuperuserPassword { get; init; } = "super secret: \"it's\" 100% ü\\";
     public string ReplicationPassword { get; init; } = "repl # secret";
+    public string RestPassword { get; init; } = RestClient.Password;
     public string RewindPassword { get; init; } = "rewind:secret";
     public int TtlSeconds { get; init; } = 30;
     public int LoopWaitSeconds { get; init; } = 10;
@@ -65,6 +71,12 @@ public sealed record AgentConfiguration
             Merge(document, BuildTlsSettings(certificates));
         }
 
+        if (WebPort is not null)
+        {
+            var web = new JsonObject { ["listen"] = $"{Address}:{WebPort}" };
+            Merge(document, new JsonObject { ["haagent"] = new JsonObject { ["web"] = web } });
+        }
+
         Merge(document, LocalOverrides);
         return string.Concat(document.Select(section => FormatSection(section.Key, section.Value)));
     }
@@ -79,7 +91,7 @@ public sealed record AgentConfiguration
             {
                 ["listen"] = $"{Address}:{RestPort}",
                 ["connect_address"] = $"{Address}:{RestPort}",
-                ["authentication"] = BuildCredentials(RestClient.Username, RestClient.Password),
+                ["authentication"] = BuildCredentials(RestClient.Username, RestPassword),
             },
             ["bootstrap"] = new JsonObject
             {

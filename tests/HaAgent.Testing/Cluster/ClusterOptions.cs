@@ -49,6 +49,9 @@ public sealed record ClusterOptions
 
     public bool UseHaProxy { get; init; }
 
+    /// <summary>Whether each agent serves the web page.</summary>
+    public bool UseWebPage { get; init; }
+
     /// <summary>Whether to keep all files under a path that contains a space and a quote.</summary>
     public bool UseSpaceInPaths { get; init; }
 
@@ -89,6 +92,8 @@ public sealed record ClusterOptions
     /// <summary>The superuser's password. If null, a password with many special characters is used.</summary>
     public string? Password { get; init; }
 
+    public string RestPassword { get; init; } = RestClient.Password;
+
     /// <summary>The ports to use if they are free.</summary>
     public PreferredPorts PreferredPorts { get; init; } = new();
 
@@ -104,9 +109,11 @@ public sealed record ClusterOptions
 /// <param name="Rest">The REST port of the first node. The other nodes use the following ports.</param>
 /// <param name="Postgres">The PostgreSQL port of the first node. The other nodes use the following ports.</param>
 /// <param name="Dcs">The client port of the first DCS member.</param>
+/// <param name="Web">The port of the first node's web page. The other nodes use the following ports.</param>
 public sealed record PreferredPorts(
     int? Rest = null,
     int? Postgres = null,
     int? Dcs = null,
-    HaProxyPorts? HaProxy = null
+    HaProxyPorts? HaProxy = null,
+    int? Web = null
 );

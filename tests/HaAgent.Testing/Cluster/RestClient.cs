@@ -40,6 +40,8 @@ public sealed class RestClient : IDisposable
         };
     }
 
+    public string SentPassword { get; init; } = Password;
+
     /// <summary>Sends an OPTIONS request with a short timeout, as a load balancer does.</summary>
     /// <returns>The HTTP status code, or 0 if there was no response.</returns>
     public async Task<int> CheckHealthAsync(string path)
@@ -90,7 +92,7 @@ public sealed class RestClient : IDisposable
             request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
             request.Headers.Authorization = new AuthenticationHeaderValue(
                 "Basic",
-                Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Username}:{Password}"))
+                Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Username}:{SentPassword}"))
             );
         }
 

@@ -404,6 +404,10 @@ public sealed class TestCluster : IAsyncDisposable
             await node.DisposeAsync();
             Ports.Release(node.Configuration.RestPort);
             Ports.Release(node.Configuration.PostgresPort);
+            if (node.Configuration.WebPort is { } webPort)
+            {
+                Ports.Release(webPort);
+            }
         }
 
         if (Dcs is not null && Dcs != _options.SharedDcs)
@@ -438,6 +442,8 @@ public sealed class TestCluster : IAsyncDisposable
             AllowedClients = _options.Network?.Subnet ?? "127.0.0.1/32",
             RestPort = Ports.Lease(_options.PreferredPorts.Rest + offset),
             PostgresPort = Ports.Lease(_options.PreferredPorts.Postgres + offset),
+            WebPort = _options.UseWebPage ? Ports.Lease(_options.PreferredPorts.Web + offset) : null,
+            RestPassword = _options.RestPassword,
             DcsSection = Dcs.BuildAgentSection(name),
             DataDirectory = Path.Combine(directory, "data"),
             RunDirectory = ServiceUser.CreateDirectory(Path.Combine(directory, "run"), OwnerOnly),

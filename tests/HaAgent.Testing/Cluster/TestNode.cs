@@ -31,7 +31,10 @@ public sealed partial class TestNode : IAsyncDisposable
         Configuration = configuration;
         RootDirectory = directory;
         _blocker = canBeBlocked ? new AgentBlocker(directory) : null;
-        Rest = new RestClient(configuration.RestPort, configuration.Certificates, configuration.Address);
+        Rest = new RestClient(configuration.RestPort, configuration.Certificates, configuration.Address)
+        {
+            SentPassword = configuration.RestPassword,
+        };
         WriteConfiguration(configuration);
     }
 

@@ -6,6 +6,8 @@ public static class InstalledPrograms
 {
     public static string BusyBox => Find("busybox", package: "busybox-static");
 
+    public static string Chromium => Find("chromium", package: "chromium");
+
     /// <summary>The Consul on the <c>PATH</c>, or else the one that <c>build.sh</c> has downloaded.</summary>
     public static string Consul =>
         Find("consul", package: "consul", Path.Join(Checkout.RootDirectory, "artifacts/consul"));

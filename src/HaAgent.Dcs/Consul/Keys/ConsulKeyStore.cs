@@ -49,6 +49,21 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             : new DcsReading.Available(Cache.Keys.State, sentAt);
     }
 
+    /// <summary>Returns the names of all readable keys in the namespace, relative to it.</summary>
+    public async Task<ConsulResult<string[]>> ListNamespaceAsync(ConsulCall call)
+    {
+        var prefix = connection.Client.Options.Keys.NamespacePrefix.TrimStart('/');
+        var reply = await connection.SendAsync(CreateRequest(prefix, "keys"), call);
+        var isEmpty = reply is { IsSuccess: true, Status: HttpStatusCode.NotFound };
+        var paths = isEmpty ? Array.Empty<string>() : reply.Parse(ConsulJson.Default.StringArray);
+        if (paths.HasFailed)
+        {
+            return paths;
+        }
+
+        return paths.Value.Where(path => path?.Length > prefix.Length).Select(path => path[prefix.Length..]).ToArray();
+    }
+
     /// <summary>Reads all keys with one consistent read.</summary>
     /// <returns>A listing that contains every write that was committed before this call.</returns>
     public async Task<ConsulResult<ConsulListing>> RefreshAsync(ConsulCall call)
@@ -193,10 +208,12 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// <remarks>Consul requires the permission to write a key for the check that the key does not exist.</remarks>
     public ConsulRequest CreateWriteProbe() => CreateProbe([], DcsVersion.Absent);
 
-    private ConsulRequest CreateRead(string parameters)
+    private ConsulRequest CreateRead(string parameters) => CreateRequest(_prefix, $"recurse{parameters}");
+
+    private static ConsulRequest CreateRequest(string prefix, string query)
     {
-        var path = string.Join('/', _prefix.Split('/').Select(Uri.EscapeDataString));
-        return new(HttpMethod.Get, $"kv/{path}?recurse{parameters}") { ExpectedStatus = HttpStatusCode.NotFound };
+        var path = string.Join('/', prefix.Split('/').Select(Uri.EscapeDataString));
+        return new(HttpMethod.Get, $"kv/{path}?{query}") { ExpectedStatus = HttpStatusCode.NotFound };
     }
 
     private ConsulRequest CreateProbe(IEnumerable<string> names, DcsVersion version)

@@ -54,6 +54,27 @@ public sealed class EtcdClient : IDisposable
             : new DcsReading.Unavailable(RecordFailure(reply.Status));
     }
 
+    /// <summary>Returns the names of all keys in the namespace, relative to it; null if the read has failed.</summary>
+    public async Task<IEnumerable<string>?> ListNamespaceAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        var request = EtcdRequests.ReadPrefix(_keys.NamespacePrefix);
+        request.KeysOnly = true;
+        var reply = await Connection.RunAsync(
+            EtcdChannelKind.Bulk,
+            EtcdRetryMode.UntilDeadline,
+            attempt =>
+                Connection.CallAsync(EtcdChannelKind.Bulk, EtcdMethods.Range, request, attempt, cancellationToken),
+            deadline,
+            cancellationToken
+        );
+        if (!reply.IsOk)
+        {
+            RecordFailure(reply.Status);
+        }
+
+        return reply.Message?.Kvs.Select(key => EtcdRequests.ToStoredKey(key, _keys.NamespacePrefix).Name);
+    }
+
     /// <summary>Creates a key, provided that it does not exist.</summary>
     public async Task<WriteOutcome> CreateAsync(
         DcsRecord record,

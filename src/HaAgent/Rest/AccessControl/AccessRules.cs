@@ -35,7 +35,11 @@ internal sealed class AccessRules
     public bool IsProtected =>
         RequiresCredentials || (RequiresAddressCheck(includeMembers: true) && !_allowlist.AllowsAllAddresses);
 
-    private bool RequiresCredentials =>
+    /// <summary>The user name that state-changing requests must send; null if they need no password.</summary>
+    public string? Username => _options.Authentication?.Username;
+
+    /// <summary>Whether state-changing requests require a password or a client certificate.</summary>
+    public bool RequiresCredentials =>
         _expectedDigest is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
 
     public static async Task<AccessRules> LoadAsync(
@@ -57,7 +61,7 @@ internal sealed class AccessRules
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> AuthorizeAsync(
-        RestRequest request,
+        IClientRequest request,
         ClusterState? cluster,
         bool includeMembers,
         CancellationToken cancellationToken
@@ -155,7 +159,7 @@ internal sealed class AccessRules
     private bool RequiresAddressCheck(bool includeMembers) =>
         _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);
 
-    private HttpReply? CheckCredentials(RestRequest request)
+    private HttpReply? CheckCredentials(IClientRequest request)
     {
         // The three error messages are Patroni's.
         if (request.LacksCertificate)

@@ -19,7 +19,7 @@ internal sealed class OriginCheck(RestApiOptions options)
         ValueParsers.ParseHostAndPort(options.ConnectAddress, defaultPort: 0)?.Host,
     ];
 
-    public bool IsCrossOrigin(RestRequest request)
+    public bool IsCrossOrigin(IClientRequest request)
     {
         if (request.GetHeader("Sec-Fetch-Site") is not (null or "same-origin" or "none"))
         {

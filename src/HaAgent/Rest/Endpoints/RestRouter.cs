@@ -30,6 +30,9 @@ internal sealed class RestRouter(
 
     public required EventEndpoints? Events { get; init; }
 
+    /// <summary>The access rules in force; null until they are set.</summary>
+    public AccessRules? Access => _access;
+
     /// <summary>
     /// Replaces the access rules. State-changing requests are rejected until the first call of this method.
     /// </summary>

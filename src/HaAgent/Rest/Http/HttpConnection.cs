@@ -71,17 +71,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     /// <summary>The client address, as IPv4 for an IPv4 client of a dual-stack socket.</summary>
     public IPAddress? RemoteAddress => client.Address;
 
-    /// <summary>
-    /// Whether state-changing requests require a client certificate and this client has not presented a trusted one.
-    /// </summary>
-    /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
-    public bool LacksCertificate =>
-        context.Tls.Current is { VerifiesClients: true } current
-        && !(
-            _tlsConnection is { HasClientCertificate: true }
-            && _tlsContext is { VerifiesClients: true } original
-            && original.HasSameAuthorities(current)
-        );
+    /// <inheritdoc cref="TlsAcceptor.LacksCertificate"/>
+    public bool LacksCertificate => context.Tls.LacksCertificate(_tlsContext, _tlsConnection);
 
     /// <summary>Canceled when the listener stops. Requests in progress may then be abandoned.</summary>
     public CancellationToken StoppingToken => stoppingToken;

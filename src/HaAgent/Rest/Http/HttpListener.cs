@@ -88,16 +88,7 @@ internal sealed class HttpListener : IAsyncDisposable
         try
         {
             var addresses = await ResolveAsync(listen.Host, cancellationToken);
-            if (addresses is null)
-            {
-                listener._kestrel.Options.ListenAnyIP(listen.Port, listener.ConfigureEndpoint);
-            }
-
-            foreach (var address in addresses ?? [])
-            {
-                listener._kestrel.Options.Listen(address, listen.Port, listener.ConfigureEndpoint);
-            }
-
+            AddEndpoints(listener._kestrel.Options, addresses, listen.Port, listener.ConfigureEndpoint);
             await listener._kestrel.StartAsync(new Application(), cancellationToken);
             return listener;
         }
@@ -126,8 +117,27 @@ internal sealed class HttpListener : IAsyncDisposable
     private static Uri ToConnectableUri(string address) =>
         new(address.Replace("[::]", "[::1]", StringComparison.Ordinal));
 
+    /// <param name="addresses">The result of <see cref="ResolveAsync"/>.</param>
+    public static void AddEndpoints(
+        KestrelServerOptions kestrel,
+        IReadOnlyList<IPAddress>? addresses,
+        int port,
+        Action<ListenOptions> configure
+    )
+    {
+        if (addresses is null)
+        {
+            kestrel.ListenAnyIP(port, configure);
+        }
+
+        foreach (var address in addresses ?? [])
+        {
+            kestrel.Listen(address, port, configure);
+        }
+    }
+
     /// <summary>Returns the addresses to bind; null for all interfaces.</summary>
-    private static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         if (host is "" or "*")
         {

@@ -9,6 +9,7 @@ namespace HaAgent.Rest.Http;
 
 /// <summary>One HTTP request. The body is read on demand.</summary>
 internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget target, HttpConnection connection)
+    : IClientRequest
 {
     /// <summary>The maximum size of a request body. Larger bodies are rejected.</summary>
     public const int MaxBodyBytes = 1 << 20;

@@ -141,7 +141,7 @@ internal static class ClusterDocument
         }
     }
 
-    private static string GetRole(Member member, bool isLeader, ClusterState cluster, ClusterModes modes)
+    public static string GetRole(Member member, bool isLeader, ClusterState cluster, ClusterModes modes)
     {
         if (isLeader)
         {

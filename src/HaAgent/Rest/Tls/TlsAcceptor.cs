@@ -26,6 +26,19 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
     /// <summary>The TLS settings for new connections; null for plain HTTP.</summary>
     public TlsServerContext? Current => _current;
 
+    /// <summary>
+    /// Whether state-changing requests require a client certificate and a client has not presented a trusted one.
+    /// </summary>
+    /// <param name="openedWith">The value of <see cref="Current"/> when the client connected.</param>
+    /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
+    public bool LacksCertificate(TlsServerContext? openedWith, TlsConnection? connection) =>
+        _current is { VerifiesClients: true } current
+        && !(
+            connection is { HasClientCertificate: true }
+            && openedWith is { VerifiesClients: true }
+            && openedWith.HasSameAuthorities(current)
+        );
+
     /// <summary>Rereads the certificate files, and applies them if anything has changed.</summary>
     /// <param name="settings">Null turns TLS off.</param>
     /// <exception cref="ConfigurationException">

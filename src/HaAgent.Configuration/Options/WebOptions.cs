@@ -1,0 +1,78 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Options;
+
+/// <summary>The <c>haagent.web</c> section. The page takes its TLS and access rules from <c>restapi</c>.</summary>
+public sealed record WebOptions
+{
+    public const string ListenSetting = "haagent.web.listen";
+
+    private const string SectionName = "haagent.web";
+
+    private static readonly string[] Keys = ["listen", "read_only"];
+
+    /// <summary>The address of the page; null if the page is off. An empty host or <c>*</c> means all.</summary>
+    public (string Host, int Port)? Listen { get; init; }
+
+    /// <summary>Whether the page offers no actions, even if the REST API requires authentication.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>Reads the section from the whole configuration.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid or unknown.</exception>
+    public static WebOptions Read(JsonObject root)
+    {
+        var node = (root["haagent"] as JsonObject)?["web"];
+        if (node is null)
+        {
+            return new();
+        }
+
+        if (node is not JsonObject section)
+        {
+            throw new ConfigurationException(SectionName, value: null, "must be a map with the key listen.");
+        }
+
+        // An unknown key may be an attempt to protect the page, so it must not be ignored.
+        if (section.Select(pair => pair.Key).Except(Keys).FirstOrDefault() is { } unknown)
+        {
+            throw new ConfigurationException(
+                $"{SectionName}.{ConfigurationException.ToPrintable(KeySpelling.StripValue(unknown))}",
+                value: null,
+                "is unknown. The section has the keys listen and read_only; TLS and access rules come from restapi."
+            );
+        }
+
+        return new WebOptions
+        {
+            Listen = section["listen"] is { } listen ? ReadAddress(listen, root) : null,
+            IsReadOnly = RestAccessReader.ReadBoolean(section, SectionName, "read_only") ?? false,
+        };
+    }
+
+    private static (string Host, int Port) ReadAddress(JsonNode listen, JsonObject root)
+    {
+        var text = listen is JsonValue ? ValueParsers.GetText(listen) : null;
+        if (ValueParsers.ParseHostAndPort(text, defaultPort: null) is not { Port: > 0 } address)
+        {
+            throw new ConfigurationException(
+                ListenSetting,
+                text,
+                "expected <HOST>:<PORT> with a port from 1 to 65535, such as 127.0.0.1:8080."
+            );
+        }
+
+        // The page starts before PostgreSQL, so it would take that port and keep the server from starting.
+        foreach (var (other, defaultPort) in new (string, int?)[] { ("restapi", null), ("postgresql", 5432) })
+        {
+            var otherListen = ValueParsers.GetText((root[other] as JsonObject)?["listen"]);
+            if (ValueParsers.ParseHostAndPort(otherListen, defaultPort)?.Port == address.Port)
+            {
+                throw new ConfigurationException(ListenSetting, text, $"has the port of {other}.listen. Use another.");
+            }
+        }
+
+        return address;
+    }
+}

@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Web.Monitoring;
+
+namespace HaAgent.Web.Actions;
+
+/// <summary>Describes what an action would do. The member that receives the action makes the decision.</summary>
+internal static class ActionDryRuns
+{
+    /// <param name="action">One of <see cref="PageActions"/>.</param>
+    /// <param name="member">The member to restart, or the candidate of a switchover.</param>
+    public static DryRunResult Evaluate(ClusterObservation observation, string action, NodeName member)
+    {
+        if (!observation.Snapshot.IsDcsAvailable)
+        {
+            return Refuse("The DCS is unavailable, so the action cannot be checked.");
+        }
+
+        return action switch
+        {
+            PageActions.Switchover => DryRun.Evaluate(
+                observation.Survey,
+                new OperatorRequest.Switchover(observation.Survey.Cluster.LeaderName, member)
+            ),
+            PageActions.Restart => EvaluateRestart(observation.Snapshot, member),
+            PageActions.Pause => EvaluatePause(observation.Snapshot),
+            _ => EvaluateResume(observation.Snapshot),
+        };
+    }
+
+    private static DryRunResult EvaluateRestart(ClusterSnapshot cluster, NodeName name)
+    {
+        if (cluster.Members.FirstOrDefault(member => member.Name == name.Value) is not { State: not null } target)
+        {
+            return Refuse($"The member \"{name}\" is not part of the cluster, or its agent does not respond.");
+        }
+
+        return Allow(
+            $"PostgreSQL on {name} would be restarted.",
+            [
+                Ok($"The agent on {name} responds, and reports the state \"{target.State}\"."),
+                .. CheckRestart(cluster, target),
+            ],
+            [
+                $"The agent on {name} shuts PostgreSQL down in fast mode, which ends all of its sessions.",
+                "The agent starts PostgreSQL again in the same role.",
+            ]
+        );
+    }
+
+    private static IEnumerable<DryRunCheck> CheckRestart(ClusterSnapshot cluster, MemberSnapshot target)
+    {
+        yield return target.Role switch
+        {
+            "leader" => Warn("It is the primary, so the cluster accepts no writes until it is running again."),
+            "sync_standby" or "quorum_standby" => Warn("It is a synchronous standby, so commits may have to wait."),
+            _ => Ok("It is neither the primary nor a synchronous standby, so writes continue."),
+        };
+
+        var standbys = cluster.Members.Where(member => member.Upstream == target.Name).ToList();
+        if (standbys.Count > 0)
+        {
+            yield return Warn($"Replication to {JoinNames(standbys)} is interrupted.");
+        }
+
+        if (target.IsRestartPending)
+        {
+            yield return Ok("The restart applies the changed parameters that are waiting for one.");
+        }
+    }
+
+    private static DryRunResult EvaluatePause(ClusterSnapshot cluster)
+    {
+        if (cluster.IsPaused)
+        {
+            return Refuse("The cluster is already paused.");
+        }
+
+        return Allow(
+            "The cluster would be paused. PostgreSQL keeps running on every member.",
+            [.. CheckMembers(cluster), Warn("There is no automatic failover until the cluster is resumed.")],
+            [
+                "The setting pause is added to the dynamic configuration.",
+                "The agents no longer start, stop or promote PostgreSQL by themselves.",
+            ]
+        );
+    }
+
+    private static DryRunResult EvaluateResume(ClusterSnapshot cluster)
+    {
+        if (!cluster.IsPaused)
+        {
+            return Refuse("The cluster is not paused.");
+        }
+
+        return Allow(
+            "The cluster would be resumed, and automatic failover would be on again.",
+            [.. CheckMembers(cluster)],
+            [
+                "The setting pause is removed from the dynamic configuration.",
+                "The agents start any stopped server, and elect a leader if there is none.",
+            ]
+        );
+    }
+
+    private static IEnumerable<DryRunCheck> CheckMembers(ClusterSnapshot cluster)
+    {
+        yield return cluster.Why.Leader is { } leader ? Ok($"The leader is {leader}.") : Warn("There is no leader.");
+
+        var impaired = cluster.Members.Where(member => member.State is not ("running" or "streaming")).ToList();
+        yield return impaired.Count == 0
+            ? Ok("Every member responds, and PostgreSQL is running.")
+            : Warn($"These members do not respond, or are not running normally: {JoinNames(impaired)}.");
+    }
+
+    private static string JoinNames(IEnumerable<MemberSnapshot> members) =>
+        string.Join(", ", members.Select(member => member.Name));
+
+    private static DryRunCheck Ok(string text) => new(DryRunStatus.Ok, text);
+
+    private static DryRunCheck Warn(string text) => new(DryRunStatus.Warning, text);
+
+    private static DryRunResult Allow(
+        string summary,
+        ImmutableArray<DryRunCheck> checks,
+        ImmutableArray<string> steps
+    ) => new(WouldSucceed: true, summary, Successors: [], checks, steps);
+
+    private static DryRunResult Refuse(string reason) =>
+        new(WouldSucceed: false, reason, Successors: [], Checks: [], Steps: []);
+}

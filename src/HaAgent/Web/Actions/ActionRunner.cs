@@ -1,0 +1,119 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Web.Hosting;
+using HaAgent.Web.Monitoring;
+
+namespace HaAgent.Web.Actions;
+
+/// <summary>
+/// Carries out the actions of the page with the same REST requests as <c>haagentctl</c>, so that they pass the same
+/// checks and also work on Patroni members.
+/// </summary>
+internal sealed class ActionRunner(
+    ClusterMonitor monitor,
+    MemberRequests requests,
+    MonitorSources sources,
+    ILogger logger
+)
+{
+    private const int MaxMessageLength = 1000;
+
+    /// <summary>The response to a restart comes only after the shutdown checkpoint and the start.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(10);
+
+    /// <returns>Null if the cluster could not be observed in time.</returns>
+    public async Task<ActionPreview?> PreviewAsync(
+        string action,
+        string? member,
+        CancellationToken cancellationToken
+    ) =>
+        await monitor.GetFreshAsync(cancellationToken) is { } observation
+            ? new(
+                observation.Survey.Cluster.Leader?.Name.Value,
+                ActionDryRuns.Evaluate(observation, action, ToName(member))
+            )
+            : null;
+
+    /// <summary>Carries out an authorized action. The action continues if the browser disconnects.</summary>
+    /// <param name="operator">The initiator, for the log and the event journal.</param>
+    public async Task<ActionOutcome> RunAsync(string action, ActionRequest request, string @operator)
+    {
+        var outcome = await CheckAndSendAsync(action, request, @operator);
+        WebLog.ActionCompleted(logger, action, @operator, outcome.Code, outcome.Text);
+        return outcome;
+    }
+
+    private async Task<ActionOutcome> CheckAndSendAsync(string action, ActionRequest request, string @operator)
+    {
+        if (sources.GetCluster() is not { } cluster)
+        {
+            return new(503, "The DCS is unavailable. Nothing was done.");
+        }
+
+        if (cluster.LeaderName != ToName(request.Leader))
+        {
+            return new(409, "The leader has changed since the dry run. Nothing was done.");
+        }
+
+        var (method, endpoint, target, body) = Translate(action, ToName(request.Member), cluster);
+        if (target is null)
+        {
+            return new(409, "The member that must receive the request is not part of the cluster. Nothing was done.");
+        }
+
+        using var content = new StringContent(JsonText.Compact(body), Encoding.UTF8, "application/json");
+        content.Headers.Add(RequestOrigin.OperatorHeader, Uri.EscapeDataString(@operator));
+        if (!string.IsNullOrWhiteSpace(request.Reason))
+        {
+            content.Headers.Add(RequestOrigin.ReasonHeader, Uri.EscapeDataString(request.Reason));
+        }
+
+        return Interpret(
+            action,
+            target.Name,
+            await requests.SendAsync(method, target, endpoint, content, ResponseTimeout)
+        );
+    }
+
+    private (HttpMethod Method, string Endpoint, Member? Target, JsonObject Body) Translate(
+        string action,
+        NodeName member,
+        ClusterState cluster
+    ) =>
+        action switch
+        {
+            PageActions.Switchover => (
+                HttpMethod.Post,
+                "switchover",
+                cluster.LeaderMember,
+                new() { ["leader"] = cluster.LeaderName.Value, ["candidate"] = member.IsNone ? null : member.Value }
+            ),
+            PageActions.Restart => (HttpMethod.Post, "restart", cluster.FindMember(member), []),
+            PageActions.Pause => (HttpMethod.Patch, "config", sources.Self, new() { ["pause"] = true }),
+            _ => (HttpMethod.Patch, "config", sources.Self, new() { ["pause"] = null }),
+        };
+
+    private static ActionOutcome Interpret(string action, NodeName target, MemberAnswer answer)
+    {
+        var text = PrintableText.Excerpt(PrintableText.Escape(answer.Text.Trim()), MaxMessageLength);
+        return (answer.Code, action) switch
+        {
+            // The response to these actions is the whole configuration, with its secrets.
+            (200, PageActions.Pause) => new(200, "The cluster is paused."),
+            (200, PageActions.Resume) => new(200, "The cluster is resumed."),
+            (200, _) => new(200, text),
+            (null, _) => new(504, $"{target} did not respond ({text}). Check the cluster before you try again."),
+            (401 or 403, _) => new(
+                502,
+                $"{target} refused the agent that serves this page ({text}). Check its ctl section, and restapi.allowlist on {target}."
+            ),
+            _ => new(502, $"{target} responded with status {answer.Code}: {text}"),
+        };
+    }
+
+    private static NodeName ToName(string? name) => string.IsNullOrEmpty(name) ? NodeName.None : new NodeName(name);
+}

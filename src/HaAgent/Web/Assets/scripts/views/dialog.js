@@ -1,0 +1,117 @@
+// The dialog that shows the dry run of an action and asks for its confirmation.
+
+import { html, nothing } from "../../vendor/lit-html.js";
+import { closeAction, confirmAction, previewAction } from "../actions.js";
+import { formatRole } from "../format.js";
+import { icon } from "./icons.js";
+import { notice } from "./parts.js";
+
+const ACTIONS = {
+  switchover: { title: "Switch over", confirm: "Switch over", memberLabel: "New leader" },
+  restart: { title: "Restart PostgreSQL", confirm: "Restart", memberLabel: "Member" },
+  pause: { title: "Pause the cluster", confirm: "Pause" },
+  resume: { title: "Resume the cluster", confirm: "Resume" },
+};
+
+const CHECKS = {
+  ok: { tone: "good", text: "Passed:" },
+  warning: { tone: "warning", text: "Warning:" },
+  failed: { tone: "critical", text: "Failed:" },
+};
+
+export function actionDialog(state) {
+  return html`
+    <dialog aria-labelledby="dialog-title" @close=${closeAction}>${state.action ? form(state) : nothing}</dialog>`;
+}
+
+/** Opens or closes the dialog. The browser then keeps the keyboard focus inside it, and restores it afterwards. */
+export function syncDialog(action) {
+  const dialog = document.querySelector("dialog");
+  if (action && !dialog.open) {
+    dialog.showModal();
+  } else if (!action && dialog.open) {
+    dialog.close();
+  }
+}
+
+function form({ action, cluster, access }) {
+  const { title, memberLabel } = ACTIONS[action.name];
+  const isOpen = action.step !== "done";
+  const isAllowed = action.preview?.result.would_succeed === true;
+  return html`
+    <form @submit=${submit}>
+      <h2 id="dialog-title">${title}</h2>
+      ${isOpen && memberLabel ? memberField(memberLabel, action, cluster) : nothing}
+      ${isOpen ? dryRun(action) : nothing}
+      ${isOpen ? confirmationFields(access.needs_password, isAllowed) : nothing}
+      <div id="action-message" role="alert">
+        ${action.message ? notice(action.message.tone, action.message.text) : nothing}
+      </div>
+      <div class="dialog-buttons">
+        <button type="button" class="button" id="close" @click=${closeAction}>
+          ${action.step === "running" || !isOpen ? "Close" : "Cancel"}
+        </button>
+        ${isOpen ? confirmButton(action, isAllowed) : nothing}
+      </div>
+    </form>`;
+}
+
+function memberField(label, action, cluster) {
+  const isSwitchover = action.name === "switchover";
+  const members = cluster.members.filter(({ role }) => role !== "left" && !(isSwitchover && role.endsWith("leader")));
+  const option = ({ name, role }) =>
+    html`<option value=${name} .selected=${name === action.member}>${name} (${formatRole(role)})</option>`;
+  return html`
+    <label>${label}
+      <select name="member" ?disabled=${action.step === "running"}
+        @change=${(event) => previewAction(action.name, event.target.value || null)}>
+        ${isSwitchover ? html`<option value="">The best candidate</option>` : nothing}
+        ${members.map(option)}
+      </select>
+    </label>`;
+}
+
+function dryRun({ step, preview }) {
+  if (!preview) {
+    return step === "checking" ? html`<p class="dry-run muted">Checking…</p>` : nothing;
+  }
+
+  const { would_succeed: wouldSucceed, summary, checks, steps } = preview.result;
+  return html`
+    <div class="dry-run" id="dry-run" aria-live="polite">
+      <h3>Dry run</h3>
+      ${wouldSucceed ? html`<p><strong>${summary}</strong></p>` : notice("critical", summary)}
+      <ul class="checks">${checks.map(check)}</ul>
+      ${steps.length > 0 ? html`<h3>Steps</h3><ol>${steps.map((text) => html`<li>${text}</li>`)}</ol>` : nothing}
+    </div>`;
+}
+
+function check({ status, text }) {
+  const { tone, text: label } = CHECKS[status];
+  return html`
+    <li class="tone-${tone}">${icon(tone)}<p><span class="visually-hidden">${label}</span> ${text}</p></li>`;
+}
+
+function confirmationFields(needsPassword, isAllowed) {
+  const credentials = html`
+    <label>REST API user <input name="username" autocomplete="username" autocapitalize="none" required></label>
+    <label>Password <input name="password" type="password" autocomplete="current-password" required></label>`;
+  return html`
+    <div class="fields" ?hidden=${!isAllowed}>
+      <label class="wide">Reason, for the event journal (optional) <input name="reason" maxlength="200"></label>
+      ${needsPassword ? credentials : nothing}
+    </div>`;
+}
+
+function confirmButton({ name, step }, isAllowed) {
+  return html`
+    <button type="submit" class="button primary" id="confirm" ?disabled=${step !== "ready" || !isAllowed}>
+      ${step === "running" ? "In progress…" : ACTIONS[name].confirm}
+    </button>`;
+}
+
+function submit(event) {
+  event.preventDefault();
+  const { reason, username, password } = Object.fromEntries(new FormData(event.target));
+  confirmAction(reason, username === undefined ? null : { username, password });
+}

@@ -1,0 +1,55 @@
+// The whole page, in reading order.
+
+import { html, nothing } from "../../vendor/lit-html.js";
+import { isStale } from "../store.js";
+import { clustersPanel } from "./clusters.js";
+import { configPanel } from "./config.js";
+import { actionDialog } from "./dialog.js";
+import { eventsPanel } from "./events.js";
+import { header } from "./header.js";
+import { lagPanel } from "./lag.js";
+import { assessHealth, banners, overview } from "./overview.js";
+import { emptyState } from "./parts.js";
+import { lastLeaderChangePanel } from "./phases.js";
+import { topologyPanel } from "./topology.js";
+import { whyPanel } from "./why.js";
+
+export function page(state) {
+  return html`
+    ${header(state)}
+    <main>${state.cluster ? content(state) : placeholder(state)}</main>
+    ${state.cluster ? footer(state) : nothing}
+    ${actionDialog(state)}`;
+}
+
+export function pageTitle(state) {
+  return state.cluster ? `${state.cluster.scope}: ${assessHealth(state).text} · HaAgent` : "HaAgent";
+}
+
+function content(state) {
+  return html`
+    <div class="banners" role="alert">${banners(state)}</div>
+    <div class="dashboard ${isStale(state) ? "stale" : ""}">
+      ${overview(state)}
+      <div class="row">${whyPanel(state)}${lastLeaderChangePanel(state)}</div>
+      <div class="row">${topologyPanel(state)}${lagPanel(state)}</div>
+      <div class="row align-top">
+        ${eventsPanel(state)}
+        <div class="stack">${configPanel(state)}${clustersPanel(state)}</div>
+      </div>
+    </div>`;
+}
+
+function placeholder({ connectionError }) {
+  return connectionError
+    ? emptyState("critical", `${connectionError} The page keeps trying.`)
+    : emptyState("database", "Loading the cluster…");
+}
+
+function footer({ cluster, access }) {
+  return html`
+    <footer class="page-footer muted">
+      <span>HaAgent ${cluster.agent_version} on ${cluster.served_by}. ${access?.read_only_reason}</span>
+      <a href="openapi.json">OpenAPI description</a>
+    </footer>`;
+}

@@ -1,0 +1,71 @@
+// The phases of a leader change, as a waterfall chart.
+
+import { html, nothing } from "../../vendor/lit-html.js";
+import { formatAge, formatIdentifier, formatMilliseconds, formatTime } from "../format.js";
+import { emptyState, panel } from "./parts.js";
+
+const PHASE_DESCRIPTIONS = new Map([
+  ["detection", "Until the failure was noticed, or the lease expired"],
+  ["fence", "Until the old primary had stopped and released the leader lock"],
+  ["lock", "Until the new leader had acquired the leader lock"],
+  ["promotion", "Until PostgreSQL accepted writes"],
+  ["sync", "Until a synchronous standby acknowledged commits"],
+  ["routing", "Until clients were routed to the new primary"],
+]);
+
+export function lastLeaderChangePanel({ cluster, journal }) {
+  const heading = { id: "last-change", title: "Last leader change" };
+  const change = journal.events.findLast(({ kind }) => kind === "leader_change");
+  if (!change) {
+    return panel(heading, emptyState("switchover", "The next switchover or failover appears here, phase by phase."));
+  }
+
+  const age = formatAge(Date.parse(cluster.time) - Date.parse(change.time));
+  const subtitle = `${formatTime(change.time)}, ${age} ago, by ${describeInitiator(change.initiator)}`;
+  return panel({ ...heading, subtitle }, html`
+    <div class="change-summary">
+      <p class="handover">
+        ${change.previous_leader ? html`<span class="chip">${change.previous_leader}</span> → ` : nothing}
+        <span class="chip tone-accent">${change.member}</span>
+      </p>
+      ${typeof change.gap_ms === "number" ? gap(change) : nothing}
+    </div>
+    ${change.phases ? phaseChart(change.phases) : nothing}
+    <p class="muted small panel-note">${change.message}</p>`);
+}
+
+export function describeInitiator({ type, rule, operator, address }) {
+  if (rule) {
+    return `rule ${rule}`;
+  }
+
+  const name = operator ?? { agent: "the agent", external: "another program" }[type] ?? type;
+  return address ? `${name} from ${address}` : name;
+}
+
+export function phaseChart(phases) {
+  const total = Math.max(1, sumMilliseconds(phases));
+  const order = [...PHASE_DESCRIPTIONS.keys()];
+  const row = ({ name, ms }, index) => {
+    const position = `--start: ${sumMilliseconds(phases.slice(0, index)) / total}; --length: ${ms / total}`;
+    return html`
+      <tr title=${PHASE_DESCRIPTIONS.get(name) ?? nothing}>
+        <th scope="row">${formatIdentifier(name)}</th>
+        <td class="phase-track"><div><span class="series-${order.indexOf(name)}" .style=${position}></span></div></td>
+        <td class="number">${formatMilliseconds(ms)}</td>
+      </tr>`;
+  };
+  return html`<table class="phases" aria-label="Phases of the leader change"><tbody>${phases.map(row)}</tbody></table>`;
+}
+
+function gap({ gap_ms: milliseconds, gap_estimated: isEstimated }) {
+  return html`
+    <p class="gap">
+      <span class="figure-value">${formatMilliseconds(milliseconds)}</span>
+      <span class="muted small">without writes${isEstimated ? " (estimated)" : ""}</span>
+    </p>`;
+}
+
+function sumMilliseconds(phases) {
+  return phases.reduce((sum, { ms }) => sum + ms, 0);
+}

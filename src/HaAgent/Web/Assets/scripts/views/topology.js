@@ -1,0 +1,91 @@
+// The replication tree. It is a nested list, whose connecting lines charts.css draws.
+
+import { html, nothing } from "../../vendor/lit-html.js";
+import { formatBytes, formatRole } from "../format.js";
+import { icon } from "./icons.js";
+import { badge, panel } from "./parts.js";
+
+const LINKS = new Map([
+  ["sync_standby", "sync"],
+  ["quorum_standby", "quorum"],
+]);
+
+export function topologyPanel({ cluster }) {
+  const [connected, detached] = buildTrees(cluster.members);
+  const subtitle = cluster.is_dcs_available ? "Who streams from whom" : "The roles are the last known ones";
+  return panel({ id: "topology", title: "Topology", subtitle }, html`
+    <div class="topology" tabindex="0" role="group" aria-label="Replication tree">
+      ${connected ? html`<ul class="tree"><li>${subtree(connected)}</li></ul>` : nothing}
+      ${detached.length > 0 ? detachedTrees(detached) : nothing}
+    </div>`);
+}
+
+/** Returns the leader's tree, if any, and the trees of the other members. Each member occurs once, even in a cycle. */
+function buildTrees(members) {
+  const remaining = new Set(members);
+  const take = (member) => {
+    remaining.delete(member);
+    const standbys = [...remaining].filter(({ upstream }) => upstream === member.name);
+    return { member, standbys: standbys.map(take) };
+  };
+
+  const leader = members.find(isLeader);
+  const connected = leader && take(leader);
+  const detached = [];
+  while (remaining.size > 0) {
+    const candidates = [...remaining];
+    detached.push(take(candidates.find(({ upstream }) => upstream === null) ?? candidates[0]));
+  }
+
+  return [connected, detached];
+}
+
+function detachedTrees(trees) {
+  return html`
+    <div class="detached">
+      <h3>Not streaming from a leader</h3>
+      <ul class="tree">${trees.map((tree) => html`<li>${subtree(tree)}</li>`)}</ul>
+    </div>`;
+}
+
+function subtree({ member, standbys }) {
+  return html`${node(member)}${standbys.length > 0 ? html`<ul>${standbys.map(branch)}</ul>` : nothing}`;
+}
+
+function branch(tree) {
+  const link = LINKS.get(tree.member.role) ?? "async";
+  return html`<li><span class="link link-${link}"><span>${link}</span></span>${subtree(tree)}</li>`;
+}
+
+function node(member) {
+  const timeline = member.timeline === null ? null : `TL ${member.timeline}`;
+  const lag = member.replay_lag_bytes === null ? null : `lag ${formatBytes(member.replay_lag_bytes)}`;
+  return html`
+    <div class="node role-${member.role}" title=${member.agent ?? nothing}>
+      <p class="node-title">
+        ${icon(isLeader(member) ? "leader" : "database")}
+        <span class="member-name" title=${member.name}>${member.name}</span>
+        <span class="node-role">${formatRole(member.role)}</span>
+      </p>
+      <p class="muted small">${[member.address, timeline].filter(Boolean).join(" · ")}</p>
+      <p class="node-badges">
+        ${stateBadge(member)}
+        ${lag ? html`<span class="muted small">${lag}</span>` : nothing}
+        ${member.is_restart_pending ? badge("warning", "restart pending", "restart") : nothing}
+        ${member.agent?.startsWith("Patroni") ? badge("neutral", member.agent) : nothing}
+      </p>
+    </div>`;
+}
+
+function stateBadge(member) {
+  if (member.state === null) {
+    return badge("critical", member.role === "left" ? "no member key" : "no response");
+  }
+
+  const isNormal = member.state === "streaming" || (isLeader(member) && member.state === "running");
+  return badge(isNormal ? "good" : "warning", member.state);
+}
+
+function isLeader({ role }) {
+  return role.endsWith("leader");
+}

@@ -1,0 +1,72 @@
+// The table of "haagentctl why": who would be promoted, and which conditions each other member fails.
+
+import { html, nothing } from "../../vendor/lit-html.js";
+import { formatBytes, formatRole } from "../format.js";
+import { badge, panel, ruleTag } from "./parts.js";
+
+/** The verdicts in the order of the table. */
+const VERDICTS = {
+  leader: { tone: "accent", icon: "leader", text: "Leader", detail: "Holds the leader lock." },
+  successor: { tone: "good", icon: "promote", text: "Next leader", detail: "Meets every condition." },
+  yields: { tone: "neutral", icon: "yields", text: "Would yield" },
+  ineligible: { tone: "warning", icon: "warning", text: "Not eligible" },
+  unknown: { tone: "critical", icon: "unknown", text: "Unknown" },
+};
+
+export function whyPanel({ cluster }) {
+  const order = Object.keys(VERDICTS);
+  const members = cluster.why.members.toSorted((a, b) => order.indexOf(a.verdict) - order.indexOf(b.verdict));
+  return panel({ id: "why", title: "Who would be promoted, and why not", subtitle: cluster.why.forecast }, html`
+    <table class="why-table">
+      <thead>
+        <tr>
+          <th scope="col">Member</th>
+          <th scope="col">Verdict</th>
+          <th scope="col" class="number">Behind</th>
+          <th scope="col">Why, and the current rule</th>
+        </tr>
+      </thead>
+      <tbody>${members.map((member) => row(member, cluster))}</tbody>
+    </table>`);
+}
+
+function row(member, cluster) {
+  const verdict = VERDICTS[member.verdict];
+  const role = cluster.members.find(({ name }) => name === member.name)?.role;
+  const conditions = member.failed_conditions;
+  return html`
+    <tr>
+      <th scope="row">
+        <span class="member-name">${member.name}</span>
+        <span class="muted small">${formatRole(role)}</span>
+      </th>
+      <td class="why-verdict">${badge(verdict.tone, verdict.text, verdict.icon)}</td>
+      <td class="why-lag number">${typeof member.lag_bytes === "number" ? lag(member) : nothing}</td>
+      <td class="why-detail">
+        ${conditions.length > 0 ? conditions.map(failedCondition) : html`<p>${verdict.detail}</p>`}
+        ${member.missing ? html`<p class="muted small">${member.missing}</p>` : nothing}
+        ${member.rule ? currentRule(member) : nothing}
+      </td>
+    </tr>`;
+}
+
+function lag({ lag_bytes: bytes }) {
+  return html`<span>${formatBytes(bytes)}</span>`;
+}
+
+function failedCondition({ rule, condition, actual, limit }) {
+  return html`
+    <div class="condition">
+      <p><strong>${condition}</strong> ${rule ? ruleTag(rule) : nothing}</p>
+      <dl>
+        <dt>Actual</dt>
+        <dd>${actual}</dd>
+        <dt>Required</dt>
+        <dd>${limit}</dd>
+      </dl>
+    </div>`;
+}
+
+function currentRule({ rule, rule_description: description, reason }) {
+  return html`<p class="muted small">${ruleTag(rule, description)} ${reason}</p>`;
+}

@@ -1,0 +1,112 @@
+using System.Net;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Model;
+using HaAgent.Rest;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Http;
+using HaAgent.Web.Monitoring;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace HaAgent.Web.Hosting;
+
+/// <summary>Whether the page offers actions.</summary>
+/// <param name="ReadOnlyReason">Why the page offers no actions; null if it offers them.</param>
+/// <param name="NeedsPassword">Whether an action needs the user name and the password of the REST API.</param>
+internal sealed record PageAccess(string? ReadOnlyReason, bool NeedsPassword);
+
+/// <summary>Sets the security headers of every response, and applies the REST API's access rules to actions.</summary>
+/// <remarks>Every request with a method other than GET or HEAD is an action, whatever its path.</remarks>
+internal sealed class WebSecurity(RestApi rest, WebOptions options, MonitorSources sources, ILogger logger)
+{
+    /// <summary>
+    /// Allows only the page's own files, and no inline code. Trusted Types make the browser refuse markup from any
+    /// source other than the constant templates of lit-html.
+    /// </summary>
+    private const string ContentSecurityPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+        + "require-trusted-types-for 'script'; trusted-types lit-html";
+
+    private const string ReadOnlyBySetting = "The page is read-only, because haagent.web.read_only is set.";
+
+    private const string ReadOnlyWithoutAuthentication =
+        "The page is read-only, because neither restapi.authentication nor restapi.verify_client is set.";
+
+    public PageAccess Access => DescribeAccess(rest.Access);
+
+    /// <summary>Describes the sender of an authorized action, for the log and the event journal.</summary>
+    public string DescribeOperator(HttpContext context) =>
+        $"{rest.Access.Username ?? "operator"} (web page, {new PageRequest(context).RemoteAddress})";
+
+    public async Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        var request = new PageRequest(context);
+        SetHeaders(context.Response.Headers);
+        if (request.Connection.HasOutdatedTls)
+        {
+            context.Response.Headers.Connection = "close";
+        }
+
+        var isRead = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
+        if (isRead || await FindRefusalAsync(request, context.RequestAborted) is not { } refusal)
+        {
+            await next(context);
+            return;
+        }
+
+        // The response has no WWW-Authenticate header. The browser would otherwise ask for the password itself, and
+        // then keep sending it with every request.
+        var text = Encoding.UTF8.GetString(refusal.Body.Span);
+        WebLog.AccessDenied(logger, request.RemoteAddress, refusal.Code, text);
+        await Results.Text(text, "text/plain", Encoding.UTF8, refusal.Code).ExecuteAsync(context);
+    }
+
+    private async ValueTask<HttpReply?> FindRefusalAsync(PageRequest request, CancellationToken cancellationToken)
+    {
+        // Both checks must use the same rules, because a reload may remove the authentication between them.
+        var rules = rest.Access;
+        if (DescribeAccess(rules).ReadOnlyReason is { } reason)
+        {
+            return HttpReply.Text(403, reason);
+        }
+
+        var cluster = sources.Status.Latest?.GetRecentCluster(Instant.Now(sources.Clock));
+        return await rules.AuthorizeAsync(request, cluster, includeMembers: true, cancellationToken);
+    }
+
+    private PageAccess DescribeAccess(AccessRules rules)
+    {
+        if (options.IsReadOnly)
+        {
+            return new(ReadOnlyBySetting, NeedsPassword: false);
+        }
+
+        return new(rules.RequiresCredentials ? null : ReadOnlyWithoutAuthentication, rules.Username is not null);
+    }
+
+    private static void SetHeaders(IHeaderDictionary headers)
+    {
+        headers.ContentSecurityPolicy = ContentSecurityPolicy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.CacheControl = "no-store";
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
+
+        // With "no-referrer", a browser would send "Origin: null", which the origin check refuses.
+        headers["Referrer-Policy"] = "same-origin";
+    }
+
+    private sealed class PageRequest(HttpContext context) : IClientRequest
+    {
+        public WebConnection Connection { get; } = context.Features.GetRequiredFeature<WebConnection>();
+
+        public string? Authorization => context.Request.Headers.Authorization is [{ } first, ..] ? first : null;
+
+        public IPAddress? RemoteAddress => Connection.RemoteAddress;
+
+        public bool LacksCertificate => Connection.LacksCertificate;
+
+        public string? GetHeader(string name) =>
+            context.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
+    }
+}

@@ -1,0 +1,113 @@
+using System.Threading.Channels;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Web.Monitoring;
+
+/// <summary>
+/// Observes the cluster on behalf of all browsers, so that the load on the members does not depend on their number.
+/// </summary>
+internal sealed class ClusterMonitor(MonitorSources sources, MemberRequests requests)
+{
+    /// <summary>The time between observations while a browser shows the page.</summary>
+    private static readonly TimeSpan WatchedInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time between observations otherwise. They fill the lag history.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>The shortest time between observations, however many changes or requests there are.</summary>
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long the page counts as watched after a request, and how long a request waits.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(1);
+    private volatile ClusterObservation? _latest;
+    private TaskCompletionSource<ClusterObservation> _next = CreateSource();
+    private long _watchedUntilTicks;
+
+    /// <summary>The last observation; null until there is one.</summary>
+    public ClusterObservation? Latest => _latest;
+
+    private bool IsWatched => Instant.Now(sources.Clock).Ticks < Volatile.Read(ref _watchedUntilTicks);
+
+    /// <summary>Returns a current observation, and waits for the next one if the caller already has it.</summary>
+    /// <param name="knownVersion">The <see cref="ClusterSnapshot.Version"/> that the caller has; null for none.</param>
+    /// <returns>Null if no observation was completed in time.</returns>
+    public async Task<ClusterObservation?> GetAsync(long? knownVersion, CancellationToken cancellationToken)
+    {
+        var wasWatched = IsWatched;
+        Volatile.Write(ref _watchedUntilTicks, (Instant.Now(sources.Clock) + RequestTimeout).Ticks);
+        var next = Volatile.Read(ref _next).Task;
+        if (!wasWatched)
+        {
+            Wake();
+        }
+        else if (_latest is { } latest && latest.Snapshot.Version != knownVersion)
+        {
+            return latest;
+        }
+
+        return await WaitAsync(next, cancellationToken);
+    }
+
+    /// <summary>Returns an observation that is completed after this call; null if none is completed in time.</summary>
+    public Task<ClusterObservation?> GetFreshAsync(CancellationToken cancellationToken)
+    {
+        var next = Volatile.Read(ref _next).Task;
+        Wake();
+        return WaitAsync(next, cancellationToken);
+    }
+
+    /// <summary>Observes the cluster until the token is canceled.</summary>
+    public async Task RunAsync(CancellationToken stoppingToken)
+    {
+        var observer = new ClusterObserver(sources, requests);
+        sources.Dcs.Changed += OnDcsChanged;
+        try
+        {
+            while (true)
+            {
+                _wakeUps.Reader.TryRead(out _);
+                var observation = await observer.ObserveAsync(stoppingToken);
+                _latest = observation;
+                Interlocked.Exchange(ref _next, CreateSource()).SetResult(observation);
+                await Task.Delay(MinInterval, sources.Clock, stoppingToken);
+                await WaitForWakeUpAsync((IsWatched ? WatchedInterval : IdleInterval) - MinInterval, stoppingToken);
+            }
+        }
+        finally
+        {
+            sources.Dcs.Changed -= OnDcsChanged;
+        }
+    }
+
+    private void OnDcsChanged(DcsChange change)
+    {
+        if (IsWatched)
+        {
+            Wake();
+        }
+    }
+
+    private void Wake() => _wakeUps.Writer.TryWrite(true);
+
+    private async Task WaitForWakeUpAsync(TimeSpan timeout, CancellationToken stoppingToken)
+    {
+        await using var timer = sources.Clock.CreateTimer(_ => Wake(), state: null, timeout, Timeout.InfiniteTimeSpan);
+        await _wakeUps.Reader.WaitToReadAsync(stoppingToken);
+    }
+
+    private async Task<ClusterObservation?> WaitAsync(
+        Task<ClusterObservation> next,
+        CancellationToken cancellationToken
+    )
+    {
+        Task waiting = next.WaitAsync(RequestTimeout, sources.Clock, cancellationToken);
+        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return next.IsCompleted ? await next : null;
+    }
+
+    private static TaskCompletionSource<ClusterObservation> CreateSource() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

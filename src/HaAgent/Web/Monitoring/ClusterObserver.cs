@@ -1,0 +1,161 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+
+namespace HaAgent.Web.Monitoring;
+
+/// <summary>The result of one round of polls.</summary>
+/// <param name="Survey">The input for dry runs. While the DCS is unavailable, it has the last known state.</param>
+/// <param name="Lag">The samples of the last <see cref="ClusterObserver.HistoryLength"/>, oldest first.</param>
+internal sealed record ClusterObservation(
+    ClusterSnapshot Snapshot,
+    ClusterSurvey Survey,
+    MergedJournal Journal,
+    ImmutableList<LagSample> Lag
+);
+
+/// <summary>Polls all members once, and builds an observation from their responses. Not thread-safe.</summary>
+internal sealed class ClusterObserver(MonitorSources sources, MemberRequests requests)
+{
+    /// <summary>How long the page remembers the lag, and the members that have left.</summary>
+    public static readonly TimeSpan HistoryLength = TimeSpan.FromMinutes(15);
+
+    private const int MinMillisecondsBetweenSamples = 900;
+
+    private readonly Dictionary<NodeName, MemberPoller> _pollers = [];
+    private EventPage[] _mergedPages = [];
+    private MergedJournal _journal = new([], []);
+    private long _journalVersion;
+    private ImmutableList<LagSample> _lag = [];
+    private ClusterState? _lastCluster;
+
+    public async Task<ClusterObservation> ObserveAsync(CancellationToken cancellationToken)
+    {
+        var current = sources.GetCluster();
+        _lastCluster = current ?? _lastCluster ?? sources.Status.Latest?.LastCluster;
+        var cluster = _lastCluster ?? ClusterState.Empty with { Members = [sources.Self] };
+
+        // Only the published settings include the timing of the failover profile.
+        var settings = sources.Status.Latest?.Settings ?? sources.Settings.Current;
+        var survey = await ClusterSurvey.CollectAsync(
+            cluster,
+            settings,
+            member => GetPoller(member).RefreshAsync(member, cancellationToken),
+            sources.Clock
+        );
+        var why = current is null
+            ? ClusterExplainer.ExplainWithoutDcs($"{sources.Identity.Name} cannot reach the DCS.", survey.Reports)
+            : ClusterExplainer.Explain(survey);
+
+        ForgetDepartedMembers();
+        var topology = BuildTopology(survey);
+        var now = sources.Clock.GetUtcNow();
+        RecordLag(topology, now);
+        MergeJournals(now);
+
+        var snapshot = new ClusterSnapshot
+        {
+            Version = now.ToUnixTimeMilliseconds(),
+            EventsVersion = _journalVersion,
+            Time = now,
+            Scope = sources.Identity.Scope,
+            ServedBy = sources.Identity.Name.Value,
+            AgentVersion = ProductVersion.Current,
+            IsDcsAvailable = current is not null,
+            DcsLastSeen = sources.Status.Latest?.DcsLastSeen,
+            IsPaused = settings.Pause,
+            ScheduledSwitchover = cluster.Failover.ScheduledAt,
+            Why = why,
+            Members = topology,
+            Timing = DescribeTiming(settings),
+            Config = MaskSecrets(cluster.Config?.Json ?? sources.Settings.DynamicJson),
+        };
+        return new ClusterObservation(snapshot, survey, _journal, _lag);
+    }
+
+    private MemberPoller GetPoller(Member member)
+    {
+        if (!_pollers.TryGetValue(member.Name, out var poller))
+        {
+            _pollers[member.Name] = poller = new MemberPoller(member, requests, sources.Clock);
+        }
+
+        return poller;
+    }
+
+    private ImmutableArray<MemberSnapshot> BuildTopology(ClusterSurvey survey)
+    {
+        var isListed = _pollers.Values.ToLookup(poller =>
+            survey.Reports.Any(report => report.Name == poller.Member.Name)
+        );
+        var statuses = isListed[true].ToDictionary(poller => poller.Member.Name, poller => poller.Status);
+        return new TopologyBuilder(survey.Cluster, survey.Settings, statuses).Build(
+            members: isListed[true].Select(poller => poller.Member),
+            departed: isListed[false].Select(poller => poller.Member)
+        );
+    }
+
+    private void ForgetDepartedMembers()
+    {
+        var now = Instant.Now(sources.Clock);
+        foreach (var (name, _) in _pollers.Where(pair => now - pair.Value.LastListedAt > HistoryLength).ToList())
+        {
+            _pollers.Remove(name);
+        }
+    }
+
+    private void RecordLag(ImmutableArray<MemberSnapshot> members, DateTimeOffset now)
+    {
+        var time = now.ToUnixTimeMilliseconds();
+        var oldest = (now - HistoryLength).ToUnixTimeMilliseconds();
+
+        // Samples from the future exist after the wall clock was set back.
+        _lag = _lag.RemoveAll(sample => sample.Time < oldest || sample.Time > time);
+        if (_lag.IsEmpty || time - _lag[^1].Time >= MinMillisecondsBetweenSamples)
+        {
+            var bytes = members
+                .Where(member => member.ReplayLagBytes is not null)
+                .ToDictionary(member => member.Name, member => member.ReplayLagBytes.GetValueOrDefault());
+            _lag = _lag.Add(new LagSample(time, bytes));
+        }
+    }
+
+    private void MergeJournals(DateTimeOffset now)
+    {
+        var journals = _pollers.Select(pair => (Name: pair.Key, Page: pair.Value.Journal)).ToList();
+        EventPage[] pages = [.. journals.Select(journal => journal.Page)];
+        if (pages.SequenceEqual(_mergedPages))
+        {
+            return;
+        }
+
+        _mergedPages = pages;
+        _journalVersion = now.ToUnixTimeMilliseconds();
+        _journal = new MergedJournal(
+            [.. EventPage.Merge(pages).TakeLast(MemberPoller.MaxEvents)],
+            [
+                .. from journal in journals
+                where journal.Page.Problem is not null
+                select $"{journal.Name}: {journal.Page.Problem}",
+            ]
+        );
+    }
+
+    private static TimingInForce DescribeTiming(HaSettings settings) =>
+        new(
+            settings.Profile.Name,
+            settings.Ttl.TotalSeconds,
+            settings.LoopWait.TotalSeconds,
+            settings.RetryTimeout.TotalSeconds
+        );
+
+    /// <summary>Returns a <see cref="JsonElement"/>, because concurrent requests must not share a JSON node.</summary>
+    private static JsonElement MaskSecrets(string config) =>
+        JsonElement.Parse(JsonText.Compact(SecretMask.Apply(DynamicDocument.Parse(config) ?? [])));
+}

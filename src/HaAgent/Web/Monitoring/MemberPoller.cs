@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Events;
+using HaAgent.Core.Explanations;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Web.Monitoring;
+
+/// <summary>Polls one member for its status and its events, and keeps the last results.</summary>
+/// <remarks>Only the loop of <see cref="ClusterMonitor"/> calls this class.</remarks>
+internal sealed class MemberPoller(Member member, MemberRequests requests, TimeProvider clock)
+{
+    /// <summary>The number of events that the page keeps of each member, and shows of the whole cluster.</summary>
+    public const int MaxEvents = 200;
+
+    /// <summary>How long a snapshot waits for a member that has a recent report.</summary>
+    private static readonly TimeSpan MaxSnapshotDelay = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan MaxReportAge = MemberReport.Timeout + TimeSpan.FromSeconds(3);
+
+    private Task _poll = Task.CompletedTask;
+    private long? _cursor;
+    private volatile PolledReport? _latest;
+    private volatile EventPage _journal = new(Cursor: 0, []);
+
+    /// <summary>The member key as it was last seen.</summary>
+    public Member Member { get; private set; } = member;
+
+    /// <summary>When the member was last part of the cluster.</summary>
+    public Instant LastListedAt { get; private set; }
+
+    /// <summary>The status in the last report; null if the member did not respond.</summary>
+    public LiveMemberStatus? Status => _latest?.Status;
+
+    /// <summary>The member's newest events. The instance is replaced only when they change.</summary>
+    public EventPage Journal => _journal;
+
+    /// <summary>
+    /// Starts a poll unless one is in progress. If there is a recent report, waits only briefly, so that a lost host
+    /// does not delay the news of its replacement.
+    /// </summary>
+    public async Task<MemberReport> RefreshAsync(Member current, CancellationToken cancellationToken)
+    {
+        (Member, LastListedAt) = (current, Instant.Now(clock));
+        var hasRecentReport = _latest is { } latest && LastListedAt - latest.ReceivedAt < MaxReportAge;
+        if (_poll.IsCompleted)
+        {
+            await _poll; // Reports a bug in the previous poll.
+            _poll = PollAsync(current);
+        }
+
+        var maxDelay = hasRecentReport ? MaxSnapshotDelay : Timeout.InfiniteTimeSpan;
+        await _poll
+            .WaitAsync(maxDelay, clock, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return _latest?.Report ?? MemberReport.Unreachable(current.Name, "it was not polled");
+    }
+
+    private async Task PollAsync(Member current)
+    {
+        var answer = await requests.GetAsync(current, "why", MemberReport.Timeout);
+        var report = answer.Code is null
+            ? MemberReport.Unreachable(current.Name, answer.Text)
+            : MemberReport.Parse(current.Name, answer.Text);
+        _latest = new(report, report.Error is null ? LiveMemberStatus.Parse(answer.Text) : null, Instant.Now(clock));
+        if (report is { Error: null, IsPatroni: false })
+        {
+            await ReadNewEventsAsync(current);
+            return;
+        }
+
+        // The member may come back with another journal.
+        _cursor = null;
+    }
+
+    private async Task ReadNewEventsAsync(Member current)
+    {
+        var after = _cursor is { } cursor ? string.Create(CultureInfo.InvariantCulture, $"&after={cursor}") : "";
+        var endpoint = string.Create(CultureInfo.InvariantCulture, $"{EventPage.Path}?limit={MaxEvents}{after}");
+        var answer = await requests.GetAsync(current, endpoint, MemberReport.Timeout);
+        var page = EventPage.Parse(answer.Text);
+        _cursor = page?.Cursor;
+        if (page is not null && (!page.Events.IsEmpty || page.Problem != _journal.Problem))
+        {
+            _journal = page with { Events = EventPage.Merge([page, _journal]).TakeLast(MaxEvents).ToImmutableArray() };
+        }
+    }
+
+    private sealed record PolledReport(MemberReport Report, LiveMemberStatus? Status, Instant ReceivedAt);
+}

@@ -1,0 +1,119 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Rest;
+using HaAgent.Rest.Http;
+using HaAgent.Rest.PeerClient;
+using HaAgent.Web.Actions;
+using HaAgent.Web.Api;
+using HaAgent.Web.Hosting;
+using HaAgent.Web.Monitoring;
+
+namespace HaAgent.Web;
+
+/// <summary>
+/// Starts, moves and stops the web page as the settings change. While the page is off, no other part of it exists.
+/// </summary>
+/// <param name="restApi">Completes when the REST API, whose TLS and access rules the page uses, is listening.</param>
+/// <remarks>The page runs in the background. Its failures are logged and retried, and never stop the agent.</remarks>
+internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, ILoggerFactory loggerFactory)
+    : IAsyncDisposable
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private ActivePage? _active;
+    private Task _stopped = Task.CompletedTask;
+    private bool _isDisposed;
+
+    /// <summary>Applies the settings at startup or after a reload. Does not wait for the listener.</summary>
+    public void Apply(WebOptions options, CtlOptions ctl, IDcsBackend backend)
+    {
+        lock (_lock)
+        {
+            if (_active is { } active && active.Options == options)
+            {
+                active.Client.ApplyOptions(ctl);
+                active.Clusters.Backend = backend;
+                return;
+            }
+
+            StopActive();
+            if (options.Listen is not null && !_isDisposed)
+            {
+                Start(options, ctl, backend);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            StopActive();
+        }
+
+        await _stopped;
+    }
+
+    private void Start(WebOptions options, CtlOptions ctl, IDcsBackend backend)
+    {
+        var logger = new ThrottledLogger(loggerFactory.CreateLogger("HaAgent.Web"), sources.Clock);
+
+        // The page has its own connections to the members, so that an election never waits for one of them.
+        var client = new MemberClient(ctl, MemberClient.DefaultConnectTimeout, logger);
+        _active = new ActivePage(options, client, new ClusterDirectory(backend, sources.Clock), logger, new());
+        _stopped = RunAsync(_active, previous: _stopped);
+    }
+
+    private void StopActive()
+    {
+        _ = _active?.Stop.CancelAsync();
+        _active = null;
+    }
+
+    private async Task RunAsync(ActivePage page, Task previous)
+    {
+        // The previous listener may still have the port.
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        using var client = page.Client;
+        var stoppingToken = page.Stop.Token;
+        string? loggedProblem = null;
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            var serving = ServeAsync(page, stoppingToken);
+            await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (serving.Exception?.GetBaseException().Message is { } problem && problem != loggedProblem)
+            {
+                var (host, port) = page.Options.Listen.GetValueOrDefault();
+                WebLog.NotAvailable(page.Logger, host, port, problem);
+                loggedProblem = problem;
+            }
+
+            await Task.Delay(RetryInterval, sources.Clock, stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ServeAsync(ActivePage page, CancellationToken stoppingToken)
+    {
+        var rest = await restApi.WaitAsync(stoppingToken);
+        var members = new MemberRequests(page.Client, sources.Clock);
+        var monitor = new ClusterMonitor(sources, members);
+        var security = new WebSecurity(rest, page.Options, sources, page.Logger);
+        var actions = new ActionRunner(monitor, members, sources, page.Logger);
+        var endpoints = new WebEndpoints(monitor, page.Clusters, actions, security, stoppingToken);
+        await using var listener = new WebListener(rest.Tls, security, sources.Clock, loggerFactory);
+        var urls = await listener.StartAsync(page.Options.Listen.GetValueOrDefault(), endpoints, stoppingToken);
+        WebLog.Listening(page.Logger, urls);
+        await monitor.RunAsync(stoppingToken);
+    }
+
+    private sealed record ActivePage(
+        WebOptions Options,
+        MemberClient Client,
+        ClusterDirectory Clusters,
+        ILogger Logger,
+        CancellationTokenSource Stop
+    );
+}
