@@ -323,7 +323,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             return null;
         }
 
-        setPhase("pausing the poolers");
+        setPhase(JobSpec.PausingPoolersPhase);
         var obstacle = await ServerExitRace.RunAsync(
             postgres,
             token => poolers.PauseAsync(isAgentExiting, token),

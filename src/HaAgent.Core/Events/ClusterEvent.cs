@@ -40,7 +40,7 @@ public sealed record ClusterEvent
     /// <summary>For how many milliseconds the cluster accepted no writes; null if unknown or not applicable.</summary>
     public long? GapMs { get; init; }
 
-    /// <summary>True if the start of the gap was inferred from the last WAL or from the lease; else null.</summary>
+    /// <summary>True if the gap was inferred, for example from the last WAL or from the lease; else null.</summary>
     public bool? GapEstimated { get; init; }
 
     /// <summary>The consecutive phases of a leader change, which add up to <see cref="GapMs"/>; else null.</summary>

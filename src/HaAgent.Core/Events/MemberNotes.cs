@@ -84,7 +84,7 @@ public sealed record ServerStop(string Cause, EventInitiator Initiator, bool IsF
     /// <summary>When the primary stopped accepting writes; null if the server was not a primary.</summary>
     public Instant? StoppedAt { get; init; }
 
-    /// <summary>The earliest possible <see cref="StoppedAt"/>; null if the agent itself stopped the server.</summary>
+    /// <summary>The earliest time at which writes may have stopped; null if that is <see cref="StoppedAt"/>.</summary>
     public Instant? NotBefore { get; init; }
 
     /// <summary>When the agent released the lock or, failing that, finished fencing; null until then.</summary>

@@ -23,6 +23,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
     private bool _isServing;
     private bool _wasPrimary;
     private Instant _lastServingAt;
+    private Instant? _poolersPausedAt;
     private int _lastPid;
     private ServerStop? _stop;
 
@@ -131,6 +132,12 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
         (_isServing, _wasPrimary, _lastServingAt, _lastPid) = (true, isPrimary, view.At, pid);
         (_stop, _isCauseOpen) = (null, false);
+        _poolersPausedAt = view.Job switch
+        {
+            null => null,
+            { Phase: JobSpec.PausingPoolersPhase } => _poolersPausedAt ?? view.At,
+            _ => _poolersPausedAt,
+        };
         _restartOrigin = view.State.Operation is Restart ? _restartOrigin : null;
     }
 
@@ -145,14 +152,14 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         var message = _restartOrigin is null
             ? $"PostgreSQL runs again as {role} after a stop: {stop.Cause}"
             : $"PostgreSQL was restarted at an operator's request, and runs as {role}";
-        var gap = isPrimary ? view.Sql()?.QueriedAt - stop.StoppedAt : null;
+        var gap = isPrimary ? view.At - stop.StoppedAt : null;
         var restart = writer.Create(view, EventKinds.Restart, message) with
         {
             Initiator =
                 isSamePostmaster || _jobRuleId == "" ? EventInitiator.Agent : EventInitiator.ForRule(_jobRuleId),
             GapMs = (long?)gap?.TotalMilliseconds,
-            // The agent learns of the end of a recovery that it did not start only by polling.
-            GapEstimated = gap is not null && isSamePostmaster ? true : null,
+            // The agent notices a failure, and the end of a recovery that it did not start, with some delay.
+            GapEstimated = gap is not null && stop.IsFailure ? true : null,
         };
         sink.Record(_restartOrigin is { } origin ? restart.WithOrigin(origin) : restart);
     }
@@ -183,7 +190,10 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             && (isDown || job is { Phase: "stopping" } or { Spec: JobSpec.Stop })
         )
         {
-            return new(DescribeJob(view.Self, job.Spec), EventInitiator.ForRule(_jobRuleId), IsFailure: false, view.At);
+            return new(DescribeJob(view.Self, job.Spec), EventInitiator.ForRule(_jobRuleId), IsFailure: false, view.At)
+            {
+                NotBefore = _poolersPausedAt,
+            };
         }
 
         _isCauseOpen = isDown;

@@ -17,6 +17,9 @@ public abstract record JobSpec
     public const string Reinitialize = "reinitialize";
     public const string StartAsPrimary = "starting PostgreSQL as primary";
 
+    /// <summary>The phase of a stop in which the connection poolers begin to hold back new transactions.</summary>
+    public const string PausingPoolersPhase = "pausing the poolers";
+
     private JobSpec() { }
 
     /// <summary>

@@ -13,6 +13,7 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Prompts;
+using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -128,27 +129,21 @@ internal sealed partial class EventsCommand : CtlCommand
         {
             return (await dcs.ReadAsync(cancellationToken)).Members;
         }
-        catch (CtlException failure) when (name == context.Settings.Scope && FindLocalApiUrl(context) is { } url)
+        catch (CtlException failure)
+            when (name == context.Settings.Scope && context.Settings.FindLocalApiUrl() is { } url)
         {
             context.Log.Warning($"{failure.Message} Using the members that the local agent last saw.");
-            return
-            [
-                new Member
-                {
-                    Name = new NodeName(url),
-                    ApiUrl = url,
-                    RunsHaAgent = true,
-                },
-            ];
+            var local = new Member
+            {
+                Name = new NodeName(url),
+                ApiUrl = url,
+                RunsHaAgent = true,
+            };
+            var known = (await MemberSurvey.FetchAsync(context.Api, local, cancellationToken)).KnownMembers;
+            return known.Count == 0
+                ? [local]
+                : known.Select(pair => local with { Name = new(pair.Key), ApiUrl = pair.Value });
         }
-    }
-
-    private static string? FindLocalApiUrl(CtlContext context)
-    {
-        var section = context.Settings.Configuration["restapi"] as JsonObject;
-        var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
-        var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
-        return address is null ? null : $"{scheme}://{address}/patroni";
     }
 
     /// <summary>Prints new events until the operator interrupts the command. A slow DCS does not delay them.</summary>

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Explanations;
@@ -127,7 +126,7 @@ internal sealed class WhyCommand : CtlCommand
         }
         catch (CtlException failure)
         {
-            var url = clusterName == context.Settings.Scope ? FindLocalApiUrl(context) : null;
+            var url = clusterName == context.Settings.Scope ? context.Settings.FindLocalApiUrl() : null;
             var reports = url is null ? [] : await MemberSurvey.FetchThroughAsync(context.Api, url, cancellationToken);
             Print(args, context, ClusterExplainer.ExplainWithoutDcs(failure.Message, reports));
             throw new CtlException(
@@ -136,16 +135,6 @@ internal sealed class WhyCommand : CtlCommand
                     : "The explanation is incomplete, because the DCS is unavailable."
             );
         }
-    }
-
-    /// <summary>Returns the API URL of the agent whose configuration is in use; null if there is none.</summary>
-    private static string? FindLocalApiUrl(CtlContext context)
-    {
-        // The section is not parsed as a whole, because the operator may lack permission to read its secrets.
-        var section = context.Settings.Configuration["restapi"] as JsonObject;
-        var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
-        var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
-        return address is null ? null : $"{scheme}://{address}/patroni";
     }
 
     private static void Print(ParsedArguments args, CtlContext context, ClusterExplanation explanation)

@@ -72,14 +72,7 @@ internal sealed class EventFeed(MemberApi api, CtlLog log, TimeProvider clock)
         }
 
         var endpoint = string.Create(CultureInfo.InvariantCulture, $"{EventPage.Path}?after={cursor}");
-        return await api.SendAsync(
-            HttpMethod.Get,
-            member,
-            endpoint,
-            body: null,
-            RequestTimeout,
-            cancellationToken
-        ) switch
+        return await api.GetOnceAsync(member, endpoint, RequestTimeout, cancellationToken) switch
         {
             MemberApiResult.Responded(_, var body) when EventPage.Parse(body) is { } page => (page, page.Problem),
             MemberApiResult.Responded(var code, _) => (

@@ -43,6 +43,16 @@ internal sealed record CtlSettings
                 && ValueParsers.GetText(citus["database"]) is { Length: > 0 },
         };
 
+    /// <summary>Returns the API URL of the agent whose configuration is in use; null if there is none.</summary>
+    public string? FindLocalApiUrl()
+    {
+        // The section is not parsed as a whole, because the operator may lack permission to read its secrets.
+        var section = Configuration["restapi"] as JsonObject;
+        var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
+        var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
+        return address is null ? null : $"{scheme}://{address}/patroni";
+    }
+
     /// <summary>Returns the TLS settings for the members' REST APIs, without credentials.</summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
     /// A setting is missing or a password file is unreadable.
