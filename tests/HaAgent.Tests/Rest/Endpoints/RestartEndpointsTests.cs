@@ -141,9 +141,10 @@ public class RestartEndpointsTests
     public async Task ParsesReinitializeOptionsLeniently(string body, bool force, bool fromLeader)
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
-        var responseTask = api.SendBodyAsync("POST", "/reinitialize", body);
+        var responseTask = api.SendBodyAsync("POST", "/reinitialize", body, "X-HaAgent-Reason: new%20disk%0a\r\n");
         var pendingRequest = await api.WaitForPendingRequestAsync();
-        Assert.Equal(new OperatorRequest.Reinitialize(force, fromLeader), pendingRequest.Request);
+        var origin = new RequestOrigin(Operator: null, "127.0.0.1", @"new disk\u000a");
+        Assert.Equal(new OperatorRequest.Reinitialize(force, fromLeader) { Origin = origin }, pendingRequest.Request);
         pendingRequest.Reject(RequestOutcome.Unavailable, "I am the leader, can not reinitialize");
         var response = await responseTask;
         Assert.Equal((503, "I am the leader, can not reinitialize"), (response.Code, response.Body));
