@@ -8,6 +8,9 @@ namespace HaAgent.EndToEnd.Tests.Explanations;
 /// <summary>Tests that the member that <c>why</c> predicts is the one that is elected.</summary>
 public class PredictedSuccessorTests : ClusterTestBase
 {
+    /// <summary>Writes more WAL than the socket buffers hold.</summary>
+    private const string BulkLoad = "SELECT pg_logical_emit_message(true, '', repeat('x', 20000000))";
+
     [Theory]
     [InlineData("off")]
     [InlineData("on")]
@@ -34,6 +37,7 @@ public class PredictedSuccessorTests : ClusterTestBase
         );
         Assert.Equal(mode != "off", (bool?)explanation["are_commits_protected"]);
         await AssertDryRunsChangeNothingAsync(second);
+        await Cluster.KillHostAndRevokeLeaseAsync(first);
         await AssertElectedAsync(explanation, first, second);
 
         // The WAL position decides before the priority.
@@ -41,9 +45,12 @@ public class PredictedSuccessorTests : ClusterTestBase
         var (current, lagging) = await WaitForStandbysAsync(second, mode);
         await SetPriorityAsync(lagging, 3);
         using var suspended = SuspendedProcess.SuspendWalReceiver(lagging);
-        await second.QueryAsync("SELECT pg_logical_emit_message(true, '', repeat('x', 3000000))");
+        await second.QueryAsync(BulkLoad);
         await TestCluster.WaitUntilCaughtUpAsync(second, [current], LongTimeout);
-        await AssertElectedAsync(await WaitForExplanationAsync(lagging, "WAL position"), second, current);
+        explanation = await WaitForExplanationAsync(lagging, "WAL position");
+        await Cluster.KillHostAndRevokeLeaseAsync(second);
+        suspended.Dispose(); // A WAL receiver that stays connected would suggest that the primary is still running.
+        await AssertElectedAsync(explanation, second, current);
     }
 
     /// <summary>Returns both standbys. In synchronous mode, the first one is the synchronous standby.</summary>
@@ -106,7 +113,6 @@ public class PredictedSuccessorTests : ClusterTestBase
     private async Task AssertElectedAsync(JsonNode explanation, TestNode leader, TestNode expected)
     {
         Assert.Equal([expected.Name], explanation["successors"]!.AsArray().Select(name => (string)name!));
-        await Cluster.KillHostAndRevokeLeaseAsync(leader);
         Assert.Equal(expected.Name, (await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: leader)).Name);
     }
 }
