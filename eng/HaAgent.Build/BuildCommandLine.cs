@@ -144,6 +144,7 @@ internal static class BuildCommandLine
             CreateFixedVerb("renewals", "Lease renewals on an overloaded agent (10 minutes).", SoakSuites.Renewals)
         );
         soak.Add(CreateFixedVerb("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
+        soak.Add(CreateFixedVerb("incidents", "The diagnosis of twenty incidents. Needs root.", SoakSuites.Incidents));
         soak.Add(
             CreateSeededVerb("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults)
         );

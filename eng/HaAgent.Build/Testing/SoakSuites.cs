@@ -21,6 +21,9 @@ internal static class SoakSuites
     public static TestSuite Watchdog { get; } =
         SelectTests("WatchdogResetSoakTests.").WithArguments("-explicit", "only");
 
+    public static TestSuite Incidents { get; } =
+        SelectTests("IncidentDiagnosisSoakTests.").WithArguments("-explicit", "only");
+
     public static TestSuite Overload(int minutes, int timeoutSeconds) =>
         SelectTests("OverloadedPrimarySoakTests.")
             .WithArguments("-explicit", "only")
