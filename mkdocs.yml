@@ -79,6 +79,7 @@ nav:
       - etcd: etcd.md
       - Consul: consul.md
       - PgBouncer: pgbouncer.md
+      - HAProxy: haproxy.md
       - Security: security.md
       - Callbacks and custom methods: scripts.md
   - Reference:

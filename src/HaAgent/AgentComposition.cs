@@ -19,6 +19,7 @@ using HaAgent.Rest;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
+using HaAgent.Routing.HaProxy;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime;
 using HaAgent.Scripts;
@@ -73,6 +74,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
     private readonly RestService _rest;
     private readonly WebService _web;
+    private readonly HaProxyRouter _haProxy;
     private readonly StatusCache _publishedStatus = new();
     private readonly RequestQueue _requestQueue = new(Clock);
 
@@ -161,6 +163,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             seed
         );
         _poolers.Apply(options.PgBouncer);
+        _haProxy = StartHaProxyRouter();
         _postmasterOutput = PostmasterLogForwarder.Start(
             options.Postgres.PostmasterLog,
             log.CreateLogger("HaAgent.Postgres.Postmaster")
@@ -256,6 +259,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _poolers.Apply(reloaded.PgBouncer);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         _web.Apply(reloaded.Web, reloaded.Ctl, reloaded.Dcs);
+        _haProxy.Apply(reloaded.HaProxy, reloaded.Rest);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
         {
@@ -301,6 +305,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         await _poolers.DisposeAsync();
         await _web.DisposeAsync();
         await _rest.DisposeAsync();
+        await _haProxy.DisposeAsync();
         _alarms.Dispose();
         await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dcs.DisposeAsync();
@@ -349,6 +354,17 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         var file = EventJournalFile.GetDefaultLocation(_options.Postgres, Environment.GetEnvironmentVariable("HOME"));
         var site = new EventSite(_identity.Name, _identity.Scope, _options.Postgres.DataDirectory, file);
         return new EventRecorder(_options.Events, site, _peers.GetAsync, Clock, _log.CreateLogger("HaAgent.Events"));
+    }
+
+    private HaProxyRouter StartHaProxyRouter()
+    {
+        var logger = _log.CreateLogger("HaAgent.HaProxy");
+        var router = new HaProxyRouter(_identity, _publishedStatus, _settings.SetHaProxyUsage, Clock, logger)
+        {
+            Progress = _events.Routing,
+        };
+        router.Apply(_options.HaProxy, _options.Rest);
+        return router;
     }
 
     private RestService CreateRestService()

@@ -58,6 +58,7 @@ internal static partial class MemberRecordTask
             ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
             ProxyUrl = identity.ProxyUrl,
             WalKey = identity.WalKey,
+            AgentCheckPort = view.Settings.HaProxy.AgentCheckPort,
             State = state,
             Role = PublishedState.GetRole(view),
             CheckpointAfterPromoteMissing =

@@ -153,9 +153,12 @@ internal sealed class StatusPublisher(
     {
         var isInterrupted = GetLeaderUntil(view) > view.At && !IsServing(view);
         _interruptedSince = isInterrupted ? _interruptedSince ?? view.At : null;
+
+        // A push marks the server up again at once, and a check that passes meanwhile would undo the push to down.
+        var grace = view.Settings.HaProxy.PushesLeader ? TimeSpan.Zero : InterruptionGrace;
         return view.State.Server.WasFenced || view.IsKilled()
             ? Instant.Zero
-            : _interruptedSince + InterruptionGrace ?? Instant.Never;
+            : _interruptedSince + grace ?? Instant.Never;
     }
 
     private static bool IsServing(NodeView view)

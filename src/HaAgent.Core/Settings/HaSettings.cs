@@ -133,6 +133,8 @@ public sealed record HaSettings
     /// <summary>This member's REST API URL if a reload changed it; otherwise null.</summary>
     public string? ApiUrl { get; init; }
 
+    public HaProxyUsage HaProxy { get; init; }
+
     /// <summary>
     /// A counter that increases whenever a setting that affects PostgreSQL's configuration files changes. A new value
     /// makes the agent apply the configuration again.

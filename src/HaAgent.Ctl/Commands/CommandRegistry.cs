@@ -13,6 +13,7 @@ internal static class CommandRegistry
         new EventsCommand(),
         new FailoverCommand(),
         new FlushCommand(),
+        new HaProxyConfigCommand(),
         new HistoryCommand(),
         new ListCommand(),
         new ManCommand(),

@@ -20,6 +20,7 @@ internal sealed record AgentOptions
     public required PostgresOptions Postgres { get; init; }
     public required RestApiOptions Rest { get; init; }
     public required WebOptions Web { get; init; }
+    public required HaProxyOptions HaProxy { get; init; }
     public required CtlOptions Ctl { get; init; }
     public PgBouncerOptions? PgBouncer { get; init; }
     public required LogOptions Log { get; init; }
@@ -46,6 +47,7 @@ internal sealed record AgentOptions
             Postgres = postgres,
             Rest = rest,
             Web = WebOptions.Read(root),
+            HaProxy = HaProxyOptions.Read(root),
             Ctl = CtlOptions.Read(root),
             PgBouncer = PgBouncerOptions.Read(root),
             Log = LogOptions.Read(root),
@@ -71,6 +73,7 @@ internal sealed record AgentOptions
             Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
             Rest = RestApiOptions.Read(local.Root),
             Web = WebOptions.Read(local.Root),
+            HaProxy = HaProxyOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
             PgBouncer = PgBouncerOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),

@@ -63,6 +63,7 @@ internal sealed class SettingsSource : ISettingsSource
     private volatile HaSettings _current;
     private string? _noticesLogged;
     private string? _apiUrl;
+    private HaProxyUsage _haProxy;
 
     /// <param name="constants">
     /// The constants against which the timing settings are checked; null uses <see cref="DefaultConstants"/>.
@@ -158,6 +159,17 @@ internal sealed class SettingsSource : ISettingsSource
         {
             _apiUrl = apiUrl;
             _current = _current with { ApiUrl = apiUrl };
+        }
+
+        Changed?.Invoke();
+    }
+
+    public void SetHaProxyUsage(HaProxyUsage usage)
+    {
+        lock (_lock)
+        {
+            _haProxy = usage;
+            _current = _current with { HaProxy = usage };
         }
 
         Changed?.Invoke();
@@ -337,7 +349,13 @@ internal sealed class SettingsSource : ISettingsSource
 
         LogInvalidSettings();
         var settings = _dynamic.ApplyTo(accepted.Settings, _hasLastGood);
-        return settings with { ConfigGeneration = _changeCount, ReloadCount = _reloadCount, ApiUrl = _apiUrl };
+        return settings with
+        {
+            ConfigGeneration = _changeCount,
+            ReloadCount = _reloadCount,
+            ApiUrl = _apiUrl,
+            HaProxy = _haProxy,
+        };
     }
 
     private void LogInvalidSettings()

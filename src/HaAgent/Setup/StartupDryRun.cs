@@ -11,6 +11,7 @@ using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Routing.HaProxy;
 using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
@@ -95,6 +96,8 @@ internal static class StartupDryRun
             warnings.AddRange(bootstrap.Warnings);
         }
 
+        var haProxy = ReadCollectingErrors(local.Root, HaProxyOptions.Read, errors) ?? HaProxyOptions.None;
+        warnings.AddRange(await HaProxyPreflight.GetWarningsAsync(haProxy, local, ignoreListenPort, cancellationToken));
         warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =
         [

@@ -246,6 +246,24 @@ public sealed class TestCluster : IAsyncDisposable
         return streaming;
     }
 
+    /// <summary>Waits until all replicas have caught up, switches over to any of them, and returns it.</summary>
+    public async Task<TestNode> SwitchOverAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        await WaitForReplicasAsync(_nodes.Count - 1, timeout, cancellationToken);
+        var leader = await WaitForLeaderAsync(timeout, cancellationToken: cancellationToken);
+        await WaitUntilCaughtUpAsync(leader, _nodes.Where(node => node != leader), timeout);
+
+        // Patroni rejects the request until the member keys show that the replicas are running.
+        var request = new JsonObject { ["leader"] = leader.Name };
+        await Eventually.HoldsAsync(
+            "the switchover succeeds",
+            timeout,
+            async () => (await leader.Rest.PostAsync("/switchover", request)).StatusCode == 200,
+            cancellationToken
+        );
+        return await WaitForLeaderAsync(timeout, otherThan: leader, cancellationToken);
+    }
+
     /// <summary>Makes every commit wait until one of the replicas has flushed it.</summary>
     /// <remarks>
     /// This sets <c>synchronous_standby_names</c> in the dynamic configuration. It does not use

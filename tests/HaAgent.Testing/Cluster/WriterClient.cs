@@ -19,6 +19,7 @@ public sealed class WriterClient : IAsyncDisposable
     private Task _writeLoop = Task.CompletedTask;
     private long _lastId;
     private int _failureCount;
+    private int _readOnlyFailureCount;
     private string _lastFailure = "";
     private string _firstFailure = "";
 
@@ -78,6 +79,9 @@ public sealed class WriterClient : IAsyncDisposable
 
     /// <summary>The number of failed writes and connection attempts since the first acknowledged commit.</summary>
     public int FailureCount => Volatile.Read(ref _failureCount);
+
+    /// <summary>The number of those failures in which a write reached a replica.</summary>
+    public int ReadOnlyFailureCount => Volatile.Read(ref _readOnlyFailureCount);
 
     public IReadOnlyList<AcknowledgedRow> AcknowledgedRows
     {
@@ -260,6 +264,11 @@ public sealed class WriterClient : IAsyncDisposable
         {
             _lastFailure = e.Message;
             _failureCount += _rows.Count > 0 ? 1 : 0;
+            if (_rows.Count > 0 && e is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction })
+            {
+                _readOnlyFailureCount++;
+            }
+
             if (_rows.Count > 0 && _firstFailure.Length == 0)
             {
                 _firstFailure = $"after {_rows.Count} rows: {e.Message}";

@@ -228,6 +228,11 @@ public static class MemberRecord
             section["wal_key"] = walKey;
         }
 
+        if (fields.AgentCheckPort is { } agentCheckPort)
+        {
+            section["agent_check_port"] = agentCheckPort;
+        }
+
         if (fields.CopiedBytes is { } copied)
         {
             section["copied_bytes"] = copied.Value;

@@ -1,0 +1,290 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.HaProxy;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>haproxy-config</c>: prints a <c>haproxy.cfg</c> for the current members.</summary>
+internal sealed class HaProxyConfigCommand : CtlCommand
+{
+    private const int DefaultPoolerPort = 6432;
+
+    private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly OptionSpec Bind = new(
+        ["--bind"],
+        OptionKind.Text,
+        "Listen on this IP address instead of all addresses.",
+        "ADDRESS"
+    );
+
+    private static readonly OptionSpec WritePort = CreatePortOption("--write-port", "writes (default: 5000)");
+    private static readonly OptionSpec ReadPort = CreatePortOption("--read-port", "reads (default: 5001)");
+    private static readonly OptionSpec StatsPort = CreatePortOption("--stats-port", "statistics (default: 7000)");
+
+    private static readonly OptionSpec AdminSocket = new(
+        ["--admin-socket"],
+        OptionKind.Text,
+        "Create this admin socket, a path or ADDRESS:PORT. Can be repeated.",
+        "SOCKET"
+    );
+
+    private static readonly OptionSpec Target = new(["--target"], OptionKind.Choice, "Where to send clients.", "SERVER")
+    {
+        Choices = ["postgresql", "pgbouncer"],
+    };
+
+    private static readonly OptionSpec CaFile = new(
+        ["--ca-file"],
+        OptionKind.Text,
+        "The CA of the members' REST APIs, as a path on HAProxy's host.",
+        "FILE"
+    );
+
+    private static readonly OptionSpec ClientCertificate = new(
+        ["--client-cert"],
+        OptionKind.Text,
+        "The PEM file with HAProxy's client certificate and its key, as a path on HAProxy's host.",
+        "FILE"
+    );
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "haproxy-config",
+            "Print a haproxy.cfg for the current members.",
+            [CommonOptions.OptionalCluster],
+            [Bind, WritePort, ReadPort, StatsPort, AdminSocket, Target, CaFile, ClientCertificate, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Utilities,
+            Details =
+            [
+                "The members come from the DCS, so run the command while all agents are running. The backends, the "
+                    + "admin sockets and the use of PgBouncer follow haagent.haproxy and haagent.pgbouncer in the "
+                    + "configuration file.",
+            ],
+            Examples = [new CommandExample("haproxy-config batman --bind 10.0.0.10", "Accept clients on one address.")],
+        };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    {
+        var scope = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        var options = HaProxyOptions.Read(context.Settings.Configuration);
+        var poolerPort = ChoosePoolerPort(args, context.Settings.Configuration, options);
+        var layout = new HaProxyLayout
+        {
+            Scope = scope,
+            Members = [],
+            Listeners = GetListeners(args, options, usesPooler: poolerPort is not null),
+            StatsPort = GetPort(args, StatsPort, 7000),
+            BindAddress = GetBindAddress(args),
+            UsesPooler = poolerPort is not null,
+            AdminSockets = GetAdminSockets(args, options),
+        };
+        RequireDistinctPorts(layout);
+
+        await using var dcs = context.OpenDcs(scope);
+        layout = layout with { Members = GetMembers(await dcs.ReadAsync(cancellationToken), poolerPort, context) };
+        if (layout.Members.Count == 0)
+        {
+            throw new CtlException(
+                $"The cluster {scope} has no members with a usable address. Start its agents first."
+            );
+        }
+
+        if (layout.Members.Any(member => member.UsesTls))
+        {
+            layout = WithTlsFiles(layout, args, context);
+        }
+
+        if (layout.AdminSockets.Any(socket => socket.Path is null))
+        {
+            layout = layout with { AdminClients = await ResolveMembersAsync(layout, context, cancellationToken) };
+        }
+
+        context.Terminal.WriteLine(new HaProxyConfigWriter(layout).Format());
+    }
+
+    private static OptionSpec CreatePortOption(string name, string purpose) =>
+        new([name], OptionKind.Integer, $"The port for {purpose}.", "PORT");
+
+    private static int GetPort(ParsedArguments args, OptionSpec option, int defaultPort) =>
+        (args.GetNumber(option) ?? defaultPort) is >= 1 and <= ushort.MaxValue and var port
+            ? (int)port
+            : throw new CtlException($"{option.Names[0]} must be from 1 to 65535.");
+
+    private static IPAddress? GetBindAddress(ParsedArguments args) =>
+        args.GetText(Bind) switch
+        {
+            null or "*" => null,
+            var text when IPAddress.TryParse(text, out var address) => address,
+            var text => throw new CtlException($"--bind must be an IP address, not '{PrintableText.Escape(text)}'."),
+        };
+
+    /// <summary>Returns the port of the members' poolers, or null if clients are sent to PostgreSQL.</summary>
+    private static int? ChoosePoolerPort(ParsedArguments args, JsonObject configuration, HaProxyOptions options)
+    {
+        var pooler = (configuration["haagent"] as JsonObject)?["pgbouncer"] as JsonObject;
+        var checksPooler = options.Backends.Any(backend => backend.Check.Kind == HaProxyCheckKind.Pooler);
+        var usesPooler = args.GetText(Target) switch
+        {
+            null => checksPooler || pooler?["databases_file"] is not null,
+            "postgresql" when checksPooler => throw new CtlException(
+                "--target postgresql would send writes to replicas, because haagent.haproxy.backends checks /pgbouncer."
+            ),
+            var target => target == "pgbouncer",
+        };
+
+        // The name of a Unix socket ends with the port, as in .s.PGSQL.6432.
+        var port = ValueParsers.ParseInteger(ValueParsers.GetText(pooler?["address"])?.Split(':', '.')[^1]);
+        var isPortKnown = port is >= 256 and <= ushort.MaxValue;
+        return (usesPooler, isPortKnown) switch
+        {
+            (false, _) => null,
+            (true, true) => (int?)port,
+            _ => DefaultPoolerPort,
+        };
+    }
+
+    /// <summary>The first backend for writes gets the write port. The others start at the read port.</summary>
+    private static List<(HaProxyBackend, int)> GetListeners(
+        ParsedArguments args,
+        HaProxyOptions options,
+        bool usesPooler
+    )
+    {
+        IReadOnlyList<HaProxyBackend> backends = options.Backends.IsEmpty
+            ? GetDefaultBackends(usesPooler)
+            : options.Backends;
+        var write = backends.FirstOrDefault(backend => backend.Check.Kind != HaProxyCheckKind.Reader);
+        var (writePort, readPort) = (GetPort(args, WritePort, 5000), GetPort(args, ReadPort, 5001));
+        var listeners = backends
+            .Where(backend => backend != write)
+            .Select((backend, index) => (backend, readPort + index));
+        return write is null ? [.. listeners] : [(write, writePort), .. listeners];
+    }
+
+    private static HaProxyBackend[] GetDefaultBackends(bool usesPooler) =>
+        [
+            new("write", HaProxyCheck.Parse(usesPooler ? "/pgbouncer" : "/primary")!),
+            new("read", HaProxyCheck.Parse(usesPooler ? "/replica?pgbouncer=up" : "/replica")!),
+        ];
+
+    private static List<HaProxySocket> GetAdminSockets(ParsedArguments args, HaProxyOptions options)
+    {
+        // The same file serves every HAProxy host, so it cannot name the address of one of them.
+        var sockets = args.Has(AdminSocket)
+            ? args.GetAll(AdminSocket).Select(ParseAdminSocket)
+            : options.Sockets.Select(socket => IsRemote(socket) ? socket with { Host = "" } : socket);
+        return [.. sockets.Distinct()];
+    }
+
+    private static bool IsRemote(HaProxySocket socket) =>
+        socket.Host is not null && !(IPAddress.TryParse(socket.Host, out var address) && IPAddress.IsLoopback(address));
+
+    private static HaProxySocket ParseAdminSocket(string text) =>
+        HaProxySocket.Parse(text)
+        ?? throw new CtlException(
+            $"--admin-socket must be ADDRESS:PORT or an absolute path of at most 97 bytes, not '{PrintableText.Escape(text)}'."
+        );
+
+    /// <summary>HAProxy would accept a port twice, and then distribute its clients among both sections.</summary>
+    private static void RequireDistinctPorts(HaProxyLayout layout)
+    {
+        var ports = layout
+            .Listeners.Select(listener => listener.Port)
+            .Append(layout.StatsPort)
+            .Concat(layout.AdminSockets.Where(socket => socket.Path is null).Select(socket => socket.Port));
+        if (ports.GroupBy(port => port).FirstOrDefault(uses => uses.Count() > 1) is { } repeated)
+        {
+            throw new CtlException($"The port {repeated.Key} would be used twice. Choose other ports.");
+        }
+    }
+
+    private static List<HaProxyMember> GetMembers(ClusterState cluster, int? poolerPort, CtlContext context)
+    {
+        var members = new List<HaProxyMember>();
+        foreach (var member in cluster.Members)
+        {
+            if (HaProxyMember.From(member, poolerPort) is not { } found)
+            {
+                context.Log.Warning($"The member {member.Name} is left out, because it has no usable TCP address.");
+                continue;
+            }
+
+            // Different member names can become the same server name.
+            while (members.Exists(other => other.Name == found.Name))
+            {
+                found = found with { Name = found.Name + "_" };
+            }
+
+            members.Add(found);
+        }
+
+        return members;
+    }
+
+    private static HaProxyLayout WithTlsFiles(HaProxyLayout layout, ParsedArguments args, CtlContext context)
+    {
+        var tls = CtlOptions.ReadTls(context.Settings.Configuration, context.Settings.Insecure);
+        var restapi = context.Settings.Configuration["restapi"] as JsonObject;
+        var isRequired = string.Equals(
+            ValueParsers.GetText(restapi?["verify_client"]),
+            "required",
+            StringComparison.OrdinalIgnoreCase
+        );
+        var certificate = args.GetText(ClientCertificate);
+        if (certificate is null && isRequired)
+        {
+            certificate = tls is { CertificateFile: { } combined, KeyFile: null }
+                ? combined
+                : throw new CtlException(
+                    "The REST API requires a client certificate. Put a certificate and its key into one file on HAProxy's host, and name that file with --client-cert."
+                );
+        }
+
+        var caFile = args.GetText(CaFile) ?? (tls.Insecure ? null : tls.CaCertificateFile ?? "@system-ca");
+        return caFile is "" || certificate is "" || $"{caFile}{certificate}".Any(char.IsControl)
+            ? throw new CtlException("The name of a certificate file is empty or contains a control character.")
+            : layout with
+            {
+                CaFile = caFile,
+                ClientCertificate = certificate,
+            };
+    }
+
+    private static async Task<IReadOnlyList<IPAddress>> ResolveMembersAsync(
+        HaProxyLayout layout,
+        CtlContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        List<IPAddress> addresses = [IPAddress.Loopback, IPAddress.IPv6Loopback];
+        foreach (
+            var host in layout.Members.SelectMany(member => new[] { member.Api.Host, member.Server.Host }).Distinct()
+        )
+        {
+            try
+            {
+                addresses.AddRange(
+                    await Dns.GetHostAddressesAsync(host, cancellationToken)
+                        .WaitAsync(ResolveTimeout, cancellationToken)
+                );
+            }
+            catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
+            {
+                context.Log.Warning($"{host} cannot be resolved. Add its address to \"acl member\" by hand.");
+            }
+        }
+
+        // The copy has no IPv6 scope, which HAProxy does not accept.
+        return [.. addresses.Select(address => new IPAddress(address.GetAddressBytes())).Distinct()];
+    }
+}

@@ -1,0 +1,154 @@
+using System.Net;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
+using static System.FormattableString;
+
+namespace HaAgent.Ctl.HaProxy;
+
+/// <summary>Formats a <c>haproxy.cfg</c> for HAProxy 2.6 or newer.</summary>
+internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
+{
+    private const string Defaults = """
+
+        defaults
+            mode tcp
+            retries 2
+            option redispatch 1
+            option tcpka
+            timeout connect 2s
+            timeout client 30m
+            timeout server 30m
+            timeout check 2s
+            default-server inter 1s fastinter 250ms downinter 500ms fall 3 rise 2 init-addr libc,none
+        """;
+
+    private IEnumerable<HaProxySocket> TcpSockets => layout.AdminSockets.Where(socket => socket.Path is null);
+
+    public string Format() =>
+        string.Join(
+            '\n',
+            [
+                $"# HAProxy for the cluster {PrintableText.Escape(layout.Scope)}, printed by \"haagentctl haproxy-config\".",
+                "global",
+                "    maxconn 2000",
+                "    # After a start or a reload, every server counts as up until its first check.",
+                "    max-spread-checks 10ms",
+                .. layout.AdminSockets.Select(FormatStatsSocket),
+                Defaults,
+                .. layout.Listeners.SelectMany(listener => FormatListener(listener.Backend, listener.Port)),
+                .. TcpSockets.SelectMany(FormatAdminListener),
+                "",
+                "listen haagent-stats",
+                "    mode http",
+                FormatBind(layout.BindAddress?.ToString(), layout.StatsPort),
+                "    stats enable",
+                "    stats uri /",
+            ]
+        );
+
+    private static string FormatStatsSocket(HaProxySocket socket) =>
+        socket.Path is { } path
+            ? $"    stats socket {Quote(path)} mode 660 group postgres level admin"
+            : $"    stats socket {GetInternalAddress(socket)} level admin";
+
+    /// <summary>A <c>stats socket</c> cannot filter its clients, so a TCP socket is a proxy to this address.</summary>
+    private static string GetInternalAddress(HaProxySocket socket) => Invariant($"abns@haagent-admin-{socket.Port}");
+
+    private static string Quote(string text) =>
+        text.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or '@')
+            ? text
+            : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private IEnumerable<string> FormatAdminListener(HaProxySocket socket) =>
+        [
+            "",
+            "# The runtime API has no authentication, so only the members may connect.",
+            Invariant($"listen haagent-admin-{socket.Port}"),
+            FormatBind(socket.Host is "" ? null : socket.Host, socket.Port),
+            .. layout.AdminClients.Select(address => $"    acl member src {address}"),
+            "    tcp-request connection reject unless member",
+            $"    server runtime-api {GetInternalAddress(socket)}",
+        ];
+
+    private IEnumerable<string> FormatListener(HaProxyBackend backend, int port)
+    {
+        yield return "";
+        yield return $"listen {backend.Name}";
+        yield return FormatBind(layout.BindAddress?.ToString(), port);
+        yield return "    balance roundrobin";
+        yield return $"    option httpchk OPTIONS {backend.Check.Target}";
+        yield return "    http-check expect status 200";
+        if (layout.UsesPooler && backend.Check.Kind != HaProxyCheckKind.Reader)
+        {
+            yield return "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
+            yield return "    # Only the connections to a lost host are closed, after 10 s without an acknowledgement.";
+            yield return "    default-server tcp-ut 10s";
+        }
+        else
+        {
+            yield return "    default-server on-marked-down shutdown-sessions";
+        }
+
+        if (layout.Members.Any(member => member.AgentPort is not null))
+        {
+            yield return $"    default-server agent-inter 100ms agent-send \"{backend.Check.Target}\\n\"";
+        }
+
+        foreach (var member in layout.Members)
+        {
+            yield return "    " + string.Join(' ', GetServerOptions(member));
+        }
+    }
+
+    private IEnumerable<string> GetServerOptions(HaProxyMember member)
+    {
+        yield return Invariant(
+            $"server {member.Name} {HaProxySocket.FormatHost(member.Server.Host)}:{member.Server.Port}"
+        );
+        yield return Invariant($"check port {member.Api.Port}");
+        if (member.Api.Host != member.Server.Host)
+        {
+            yield return $"addr {HaProxySocket.FormatHost(member.Api.Host)}";
+        }
+
+        if (member.UsesTls)
+        {
+            yield return string.Join(' ', GetTlsOptions(member.Api.Host));
+        }
+
+        // The agent check keeps a replica out of the write backend, so one passed HTTP check is sufficient.
+        if (member.AgentPort is { } port)
+        {
+            yield return Invariant($"agent-check agent-port {port} rise 1 downinter 200ms");
+        }
+    }
+
+    private IEnumerable<string> GetTlsOptions(string host)
+    {
+        yield return layout.CaFile is { } caFile
+            ? $"check-ssl verify required ca-file {Quote(caFile)}"
+            : "check-ssl verify none";
+
+        // HAProxy cannot compare an IP address with a certificate.
+        if (!IPAddress.TryParse(host, out _))
+        {
+            yield return layout.CaFile is null ? $"check-sni {host}" : $"check-sni {host} verifyhost {host}";
+        }
+
+        if (layout.ClientCertificate is { } certificate)
+        {
+            yield return $"crt {Quote(certificate)}";
+        }
+    }
+
+    private string FormatBind(string? host, int port)
+    {
+        if (host is not null)
+        {
+            return Invariant($"    bind {HaProxySocket.FormatHost(host)}:{port}");
+        }
+
+        var usesIpv6 = layout.Members.Any(member => member.Server.Host.Contains(':', StringComparison.Ordinal));
+        return usesIpv6 ? Invariant($"    bind [::]:{port} v4v6") : Invariant($"    bind *:{port}");
+    }
+}

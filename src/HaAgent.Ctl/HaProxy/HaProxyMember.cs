@@ -1,0 +1,48 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Members;
+
+namespace HaAgent.Ctl.HaProxy;
+
+/// <summary>The addresses that HAProxy needs for one member. All values are safe in its configuration.</summary>
+/// <param name="Server">Where clients are sent: PostgreSQL or PgBouncer.</param>
+/// <param name="Api">Where health checks are sent.</param>
+internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAddress Api, bool UsesTls, int? AgentPort)
+{
+    /// <summary>Returns null if the member key lacks a usable address.</summary>
+    /// <param name="poolerPort">
+    /// The port of PgBouncer on a member without <c>proxy_address</c>, or null to send clients to PostgreSQL.
+    /// </param>
+    public static HaProxyMember? From(Member member, int? poolerPort)
+    {
+        var record = LenientJson.ParseObject(member.Raw);
+        var usesTls = member.ApiUrl?.StartsWith("https://", StringComparison.OrdinalIgnoreCase) == true;
+        var server = ParseAddress(member.ConnUrl, 5432);
+        if (server is null || ParseAddress(member.ApiUrl, usesTls ? 443 : 80) is not { } api)
+        {
+            return null;
+        }
+
+        if (poolerPort is { } port)
+        {
+            server = ParseAddress(ValueParsers.GetText(record["proxy_url"]), port) ?? server with { Port = port };
+        }
+
+        var agentPort = ValueParsers.ParseInteger((record["haagent"] as JsonObject)?["agent_check_port"]);
+        return new HaProxyMember(
+            HaProxyBackend.ToIdentifier(member.Name.Value),
+            server,
+            api,
+            usesTls,
+            agentPort is > 0 and <= ushort.MaxValue ? (int)agentPort : null
+        );
+    }
+
+    private static MemberAddress? ParseAddress(string? url, int defaultPort) =>
+        MemberUrl.GetAddress(url, defaultPort) is (var host, > 0 and var port) && HaProxySocket.IsHost(host)
+            ? new MemberAddress(host, port)
+            : null;
+}

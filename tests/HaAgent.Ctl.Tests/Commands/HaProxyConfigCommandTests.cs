@@ -1,0 +1,161 @@
+using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+/// <summary>Every printed configuration is checked with <c>haproxy -c</c>.</summary>
+public sealed class HaProxyConfigCommandTests : IDisposable
+{
+    private const string AgentCheck = ""","haagent":{"agent_check_port":8009}""";
+
+    private readonly TempDirectory _directory = TempDirectory.Create("cfg", withSpace: true);
+    private readonly FakeClusterDcs _cluster = SampleClusters.ThreeMembers();
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task AddsAgentCheckOnlyForMembersThatListen()
+    {
+        _cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", extraFields: AgentCheck);
+
+        var text = await PrintAsync("{}");
+
+        Assert.Contains("server n0 10.0.0.1:5432 check port 8008\n", text, StringComparison.Ordinal);
+        Assert.Contains("n1 10.0.0.2:5432 check port 8008 agent-check agent-port 8009", text, StringComparison.Ordinal);
+        Assert.Contains("agent-send \"/replica\\n\"", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("stats socket", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task HandlesIpv6TlsAndUnusualNames()
+    {
+        var files = TestCertificates.Create(_directory.Path);
+        _cluster["members/n0"] = SampleClusters.PrimaryMemberJson("[fd00::1]", "https://[fd00::2]:8443", AgentCheck);
+        _cluster["members/n 1"] = SampleClusters.ReplicaMemberJson("db.invalid", "https://db.invalid:8008");
+        _cluster["members/n#1"] = SampleClusters.ReplicaMemberJson("10.0.0.9");
+        _cluster["members/bad"] = SampleClusters.ReplicaMemberJson("a$b");
+
+        var text = await PrintAsync(
+            "{}",
+            "--ca-file",
+            files.CaCertificate,
+            "--client-cert",
+            files.ClientCertificateWithKey
+        );
+
+        Assert.Contains(
+            "[fd00::1]:5432 check port 8443 addr [fd00::2] check-ssl verify required",
+            text,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("check-sni db.invalid verifyhost db.invalid crt '", text, StringComparison.Ordinal);
+        Assert.Contains("bind [::]:5000 v4v6", text, StringComparison.Ordinal);
+        Assert.Contains("server n_1_ 10.0.0.9:5432", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("server bad", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task KeepsTheSessionsOfPoolersOpen()
+    {
+        _cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.2",
+            extraFields: ""","proxy_url":"postgres://10.0.1.2:7432/postgres" """
+        );
+
+        var text = await PrintAsync(
+            """{"haagent":{"pgbouncer":{"address":"/tmp/.s.PGSQL.6433","databases_file":"/a"}}}"""
+        );
+
+        var write = text.Split("\nlisten ").Single(section => section.StartsWith("write", StringComparison.Ordinal));
+        Assert.Contains("OPTIONS /pgbouncer\n", write, StringComparison.Ordinal);
+        Assert.Contains("server n0 10.0.0.1:6433 ", write, StringComparison.Ordinal);
+        Assert.Contains("server n1 10.0.1.2:7432 check port 8008 addr 10.0.0.2", write, StringComparison.Ordinal);
+        Assert.DoesNotContain("shutdown-sessions", write, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task FollowsTheSettingsOfThePush()
+    {
+        var text = await PrintAsync(
+            """{"haagent":{"haproxy":{"sockets":["lb1:9999","lb2:9999"],"backends":{"ro":"/replica?lag=1MB","rw":"/master","s":"/sync"}}}}"""
+        );
+
+        Assert.Contains("listen rw\n    bind *:5000\n", text, StringComparison.Ordinal);
+        Assert.Contains("listen s\n    bind *:5002\n", text, StringComparison.Ordinal);
+        Assert.Contains("OPTIONS /replica?lag=1MB\n", text, StringComparison.Ordinal);
+        Assert.Contains("bind *:9999\n", text, StringComparison.Ordinal);
+        Assert.Contains("acl member src 10.0.0.3\n", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", "admin")]
+    [InlineData("127.0.0.9", "")]
+    public async Task TcpAdminSocketAcceptsOnlyKnownAddresses(string source, string expected)
+    {
+        await using var haproxy = new HaProxyInstance();
+        var (adminPort, statsPort) = (Ports.Lease(), Ports.Lease());
+        var text = await PrintAsync(
+            "{}",
+            $"--admin-socket=127.0.0.1:{adminPort}",
+            $"--write-port={haproxy.WritePort}",
+            $"--read-port={haproxy.ReadPort}",
+            $"--stats-port={statsPort}"
+        );
+        await haproxy.StartAsync(haproxy.GlobalSection + text);
+
+        Assert.Equal(expected, await GetLevelAsync(source, adminPort));
+    }
+
+    [Theory]
+    [InlineData("{}", "must be from 1 to 65535", "--write-port=0")]
+    [InlineData("{}", "The port 7000 would be used twice", "--read-port=7000")]
+    [InlineData("{}", "--bind must be an IP address", "--bind=a b")]
+    [InlineData("{}", "--admin-socket must be", "--admin-socket=admin.sock")]
+    [InlineData("""{"restapi":{"verify_client":"required"}}""", "name that file with --client-cert")]
+    [InlineData("""{"haagent":{"haproxy":{"backends":{"w":"/pgbouncer"}}}}""", "to replicas", "--target=postgresql")]
+    public async Task PrintsNothing_WhenTheResultWouldBeWrong(string settings, string error, params string[] options)
+    {
+        var ctl = new InProcessCtl(SampleClusters.ThreeMembers("https://10.0.0.1:8008")) { Configuration = settings };
+
+        var result = await ctl.RunAsync(["haproxy-config", "batman", .. options]);
+
+        Assert.Equal((1, ""), (result.ExitCode, result.Out));
+        Assert.Contains(error, result.Error, StringComparison.Ordinal);
+    }
+
+    private static async Task<string> GetLevelAsync(string source, int port)
+    {
+        var token = TestContext.Current.CancellationToken;
+        using var client = new System.Net.Sockets.TcpClient(System.Net.IPEndPoint.Parse(source));
+        try
+        {
+            await client.ConnectAsync("127.0.0.1", port, token);
+            await client.GetStream().WriteAsync("show cli level\n"u8.ToArray(), token);
+            using var reader = new StreamReader(client.GetStream());
+            return (await reader.ReadToEndAsync(token)).Trim();
+        }
+        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
+        {
+            return "";
+        }
+    }
+
+    private async Task<string> PrintAsync(string settings, params string[] options)
+    {
+        var ctl = new InProcessCtl(_cluster) { Configuration = settings };
+        var result = await ctl.RunAsync(["haproxy-config", "batman", .. options]);
+        Assert.True(result.ExitCode == 0, result.Error);
+        var file = _directory.GetFilePath("haproxy.cfg");
+        await File.WriteAllTextAsync(file, result.Out, TestContext.Current.CancellationToken);
+        var check = await CommandRunner.RunAsync(
+            InstalledPrograms.HaProxy,
+            ["-c", "-f", file],
+            TimeSpan.FromMinutes(1)
+        );
+        Assert.True(check.ExitCode == 0, check.Out + check.Err + result.Out);
+        return result.Out;
+    }
+}
