@@ -80,6 +80,7 @@ nav:
       - Consul: consul.md
       - PgBouncer: pgbouncer.md
       - HAProxy: haproxy.md
+      - Floating IP address: floating-ip.md
       - Security: security.md
       - Callbacks and custom methods: scripts.md
   - Reference:

@@ -158,6 +158,9 @@ internal static class BuildCommandLine
             CreateFixedVerb("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers)
         );
         soak.Add(CreateFixedVerb("watchdog", "Host resets by a watchdog in QEMU. Needs root.", SoakSuites.Watchdog));
+        soak.Add(
+            CreateFixedVerb("floating-ip", "50 frozen or partitioned primaries. Needs root.", SoakSuites.FloatingIp)
+        );
         soak.Add(CreateOverloadVerb(suites));
         soak.Add(CreateProfileSoakVerb(suites));
         return soak;

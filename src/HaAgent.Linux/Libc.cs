@@ -23,6 +23,7 @@ public static partial class Libc
     private const string LibraryName = "libc";
 
     // Error numbers; see errno(3).
+    public const int ENOENT = 2;
     public const int ESRCH = 3;
     public const int EINTR = 4;
     public const int EIO = 5;
@@ -31,6 +32,8 @@ public static partial class Libc
     public const int ENOSPC = 28;
     public const int EROFS = 30;
     public const int EOPNOTSUPP = 95;
+    public const int EADDRNOTAVAIL = 99;
+    public const int ENOBUFS = 105;
     public const int ESTALE = 116;
     public const int EUCLEAN = 117;
     public const int EDQUOT = 122;

@@ -19,6 +19,7 @@ using HaAgent.Rest;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
+using HaAgent.Routing.FloatingIp;
 using HaAgent.Routing.HaProxy;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime;
@@ -65,6 +66,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly LocalPostgresServer _postgres;
     private readonly IAgentDcs _dcs;
     private readonly IServiceRegistry? _serviceRegistry;
+    private readonly FloatingIpService _floatingIp;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly EventRecorder _events;
@@ -164,6 +166,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         );
         _poolers.Apply(options.PgBouncer);
         _haProxy = StartHaProxyRouter();
+        _floatingIp = StartFloatingIp();
         _postmasterOutput = PostmasterLogForwarder.Start(
             options.Postgres.PostmasterLog,
             log.CreateLogger("HaAgent.Postgres.Postmaster")
@@ -213,6 +216,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         _settings.Changed += loop.Wake;
         _inPlaceRestart.Changed += loop.Wake;
+        _floatingIp.Changed += loop.Wake;
         _publishedStatus.Published += OnPublished;
         var exitCode = 1;
         var loopTask = LoopThread.Start("haagent-loop", () =>
@@ -254,6 +258,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _log.Apply(reloaded.Log);
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
+        _floatingIp.ApplyOptions(reloaded.FloatingIps);
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
         _poolers.Apply(reloaded.PgBouncer);
@@ -301,7 +306,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        // These close first, because they use the DCS client. The requests of the REST API also use PostgreSQL.
+        // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
+        await (_postgres.Latest.IsRunning ? Task.CompletedTask : _floatingIp.RemoveAsync());
+
+        // These close early, because they use the DCS client. The requests of the REST API also use PostgreSQL.
         await _poolers.DisposeAsync();
         await _web.DisposeAsync();
         await _rest.DisposeAsync();
@@ -367,6 +375,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return router;
     }
 
+    private FloatingIpService StartFloatingIp() =>
+        new(_options.FloatingIps, _publishedStatus, _events.Routing, Clock, _log.CreateLogger("HaAgent.FloatingIp"));
+
     private RestService CreateRestService()
     {
         var dependencies = new RestDependencies
@@ -421,6 +432,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Postgres = _postgres,
             Peers = _peers,
             Guard = _guard,
+            FloatingIp = _floatingIp,
             PromiseFile = new PromiseFile(_options.Postgres, Clock),
             NodeRecordFile = nodeRecord,
             Scripts = _scripts,

@@ -28,6 +28,7 @@ internal static class Program
             return GuardCommand.Run(recordPath);
         }
 
+        NetworkCapabilities.StopInheritance();
         if (args is [InPlaceRestart.CheckCommand, .. var agentArguments])
         {
             return await CheckStartAsync(agentArguments);

@@ -30,6 +30,12 @@ public static class ServiceUser
     public static IReadOnlyList<string> CommandPrefix =>
         IsRoot ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"] : [];
 
+    /// <summary>
+    /// Like <see cref="CommandPrefix"/>, but with the ambient capabilities for a floating IP address. Requires root.
+    /// </summary>
+    public static IReadOnlyList<string> CommandPrefixWithNetworkCapabilities =>
+        [.. CommandPrefix.SkipLast(1), "--inh-caps=+net_admin,+net_raw", "--ambient-caps=+net_admin,+net_raw", "--"];
+
     /// <summary>Makes this user the owner of a file or directory.</summary>
     public static void TakeOwnership(string path)
     {

@@ -161,6 +161,7 @@ internal static class HostileYaml
         .. ListSettingPaths("watchdog", "mode device safety_margin"),
         .. ListSettingPaths("tags", "nofailover failover_priority replicatefrom own"),
         .. ListSettingPaths("haagent", "guard script_timeout"),
+        .. ListSettingPaths("haagent.floating_ip", "address interface"),
         .. ListSettingPaths("haagent.diverged_wal", "dir max_size max_age required"),
     ];
 

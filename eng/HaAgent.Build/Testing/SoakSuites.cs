@@ -18,6 +18,9 @@ internal static class SoakSuites
     public static TestSuite Switchovers { get; } =
         SelectTests("SynchronousSwitchoverSoakTests.").WithArguments("-explicit", "only");
 
+    public static TestSuite FloatingIp { get; } =
+        SelectTests("FloatingIpSoakTests.").WithArguments("-explicit", "only");
+
     public static TestSuite Watchdog { get; } =
         SelectTests("WatchdogResetSoakTests.").WithArguments("-explicit", "only");
 

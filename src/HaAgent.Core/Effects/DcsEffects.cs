@@ -31,6 +31,8 @@ internal sealed class DcsEffects(
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
+    public IFloatingIp? FloatingIp { get; init; }
+
     private Instant Now => Instant.Now(loop.Clock);
 
     public void Renew(NodeView view, bool mayCreate)
@@ -323,7 +325,10 @@ internal sealed class DcsEffects(
 
     private async Task ReleaseAsync(NodeView view, Decision.ReleaseLock release)
     {
+        // The next leader takes the floating IP addresses, so this host must remove them first.
+        var addressRemoval = FloatingIp?.RemoveAsync() ?? Task.CompletedTask;
         await loop.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(view, release));
+        await addressRemoval;
 
         // Use a new deadline, because writing the final records may have used up the old one. If the release were
         // skipped, the candidates would have to wait for the lease to expire.

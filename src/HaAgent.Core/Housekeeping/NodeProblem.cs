@@ -28,6 +28,7 @@ internal static class NodeProblem
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
         ?? view.Pooler?.Problem
+        ?? FindFloatingIpProblem(view)
         ?? FindLogicalSlotProblem(view)
         ?? FindMarginProblem(view);
 
@@ -55,6 +56,9 @@ internal static class NodeProblem
             ? $"{problem}; that name cannot be a synchronous standby"
             : null;
     }
+
+    private static string? FindFloatingIpProblem(NodeView view) =>
+        view.FloatingIp?.Problem is { } problem ? $"floating IP address: {problem}" : null;
 
     private static string? FindWriteFault(NodeView view) =>
         StepDownPolicy.Describe(view) is { } reason

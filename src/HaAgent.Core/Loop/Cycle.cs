@@ -131,6 +131,7 @@ internal sealed class Cycle(
         )
         {
             IsTick = _tickDue,
+            FloatingIp = dependencies.FloatingIp?.Latest,
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,
             Pooler = dependencies.Poolers?.Latest,

@@ -203,7 +203,10 @@ public sealed class HaLoop : IDisposable
                 renewalMeter,
                 () => GetGuardCommandForPrimary().ApplyTo(_dependencies.Guard),
                 loop
-            ),
+            )
+            {
+                FloatingIp = _dependencies.FloatingIp,
+            },
             new RequestEffects(_dependencies.Dcs, _dependencies.Settings, _dependencies.Requests, failsafe, jobs, loop),
             failsafe,
             jobs,

@@ -19,6 +19,7 @@ public sealed record HaLoopDependencies
     public required IPostgresServer Postgres { get; init; }
     public required IPeers Peers { get; init; }
     public required ILeaseGuard Guard { get; init; }
+    public IFloatingIp? FloatingIp { get; init; }
     public required IPromiseFile PromiseFile { get; init; }
     public required INodeRecordFile NodeRecordFile { get; init; }
 

@@ -59,6 +59,8 @@ internal sealed class StatusPublisher(
             ValidUntil = view.At + GetValidity(view.Settings),
             LeaderUntil = GetLeaderUntil(view),
             ServingUntil = GetServingUntil(view),
+            FloatingIpClaim = FloatingIpPolicy.GetClaim(view, result.Decision),
+            FloatingIp = view.FloatingIp,
             WriteFault = view.State.WriteHealth.Fault,
             NextRun = nextRun,
             State = PublishedState.GetState(view),

@@ -109,8 +109,13 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         }
     }
 
-    /// <summary>Returns whether fencing or a job is using a deadline from the current, longer lease.</summary>
-    /// <remarks>The leader key must stay on that lease until the fencing or the job ends.</remarks>
+    /// <summary>Returns whether fencing, a job or an address is using a deadline from the longer lease.</summary>
+    /// <remarks>
+    /// The leader key must stay on that lease until the fencing or the job ends, and until the floating IP addresses
+    /// have a shorter lifetime.
+    /// </remarks>
     private static bool MustKeepLongerLease(NodeView view) =>
-        view.State.Server.IsBeingFenced || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
+        view.State.Server.IsBeingFenced
+        || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote }
+        || view.FloatingIp?.GoneBy > LeaseTimes.From(view.At, view.LeaseTiming.Ttl).LeaseEnd;
 }

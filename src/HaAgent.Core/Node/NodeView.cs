@@ -46,6 +46,9 @@ public sealed record NodeView(
     /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>
     public PoolerReading? Pooler { get; init; }
 
+    /// <summary>The state of the floating IP addresses, or null if none is configured.</summary>
+    public FloatingIpReading? FloatingIp { get; init; }
+
     /// <summary>How long leases last in this cluster's DCS.</summary>
     public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
 

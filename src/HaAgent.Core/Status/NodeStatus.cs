@@ -38,6 +38,12 @@ public sealed record NodeStatus
     /// </summary>
     public Instant ServingUntil { get; init; } = Instant.Never;
 
+    /// <summary>Whether this host may have the floating IP addresses, and until when.</summary>
+    public FloatingIpClaim FloatingIpClaim { get; init; }
+
+    /// <inheritdoc cref="HaAgent.Core.Node.NodeView.FloatingIp"/>
+    public FloatingIpReading? FloatingIp { get; init; }
+
     /// <summary>The fault that the write probe has found.</summary>
     public WriteFault WriteFault { get; init; }
 

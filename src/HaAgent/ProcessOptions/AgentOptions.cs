@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
@@ -27,6 +28,7 @@ internal sealed record AgentOptions
 
     public required EventOptions Events { get; init; }
     public required BootstrapOptions Bootstrap { get; init; }
+    public ImmutableArray<FloatingIpOptions> FloatingIps { get; init; } = [];
     public required string RunDirectory { get; init; }
     public required bool IsGuardEnabled { get; init; }
     public required WatchdogOptions Watchdog { get; init; }
@@ -53,6 +55,7 @@ internal sealed record AgentOptions
             Log = LogOptions.Read(root),
             Events = ReadEvents(root),
             Bootstrap = BootstrapOptions.Read(root),
+            FloatingIps = FloatingIpOptions.Read(root),
             RunDirectory = runDirectory,
             IsGuardEnabled = ReadGuardEnabled(root),
             Watchdog = WatchdogOptions.Read(root),
@@ -76,6 +79,7 @@ internal sealed record AgentOptions
             HaProxy = HaProxyOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
             PgBouncer = PgBouncerOptions.Read(local.Root),
+            FloatingIps = FloatingIpOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),
             Events = ReadEvents(local.Root),
             Watchdog = WatchdogOptions.Read(local.Root),

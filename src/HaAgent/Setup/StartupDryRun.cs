@@ -11,6 +11,7 @@ using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Routing.FloatingIp;
 using HaAgent.Routing.HaProxy;
 using HaAgent.Runtime;
 
@@ -98,6 +99,7 @@ internal static class StartupDryRun
 
         var haProxy = ReadCollectingErrors(local.Root, HaProxyOptions.Read, errors) ?? HaProxyOptions.None;
         warnings.AddRange(await HaProxyPreflight.GetWarningsAsync(haProxy, local, ignoreListenPort, cancellationToken));
+        warnings.AddRange(CheckFloatingIps(local.Root, errors));
         warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =
         [
@@ -113,6 +115,11 @@ internal static class StartupDryRun
             PgBouncer = poolers,
         };
     }
+
+    private static IEnumerable<string> CheckFloatingIps(JsonObject root, List<ConfigurationException> errors) =>
+        ReadCollectingErrors(root, FloatingIpOptions.Read, errors) is { IsDefault: false } addresses
+            ? FloatingIpChecks.GetWarnings(root, addresses)
+            : [];
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)
     {

@@ -5,6 +5,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Linux;
+using HaAgent.Runtime;
 using HaAgent.Settings;
 
 namespace HaAgent.Upgrade;
@@ -75,7 +76,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
 
         var check = _check;
         (_isRequested, _check, _loggedObstacle) = (false, null, null);
-        var problem = check.Result ?? Execute();
+        var problem = check.Result ?? NetworkCapabilities.WithInheritance(Execute);
         UpgradeLog.Refused(logger, ProductVersion.Current, problem);
     }
 

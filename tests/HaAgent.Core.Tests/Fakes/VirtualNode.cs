@@ -40,6 +40,7 @@ internal sealed class VirtualNode : IDisposable
                 Postgres = Faults.Wrap<IPostgresServer>(Server),
                 Peers = Faults.Wrap<IPeers>(Members),
                 Guard = Guard,
+                FloatingIp = FloatingIp,
                 PromiseFile = Promises,
                 NodeRecordFile = Faults.Wrap<INodeRecordFile>(new InMemoryNodeRecordFile()),
                 Scripts = Faults.Wrap<IOperatorScripts>(Scripts),
@@ -61,6 +62,7 @@ internal sealed class VirtualNode : IDisposable
     public VirtualDcs Dcs { get; }
     public FakeRunningPrimary Server { get; }
     public DeadlineRecordingGuard Guard { get; }
+    public FakeFloatingIp FloatingIp { get; } = new();
     public ParsingSettingsSource Settings { get; }
     public FakeFailsafePeers Members { get; }
     public InMemoryPromiseFile Promises { get; } = new();
@@ -127,6 +129,16 @@ internal sealed class ParsingSettingsSource(string config) : ISettingsSource
                 HaSettingsReader.Read(JsonNode.Parse(config)!.AsObject(), new(null, null, HasBootstrap: false))
             )
             .Settings;
+}
+
+/// <summary>Floating IP addresses whose state and removal the test controls.</summary>
+internal sealed class FakeFloatingIp : IFloatingIp
+{
+    public FloatingIpReading? Latest { get; set; }
+
+    public Task Removal { get; set; } = Task.CompletedTask;
+
+    public Task RemoveAsync() => Removal;
 }
 
 /// <summary>A fake lease guard that records its deadline.</summary>

@@ -11,7 +11,9 @@ public partial class LibcAbiTests
 {
     private const string Headers =
         "dirent errno fcntl limits linux/watchdog poll sched signal spawn stddef sys/file sys/inotify "
-        + "sys/ioctl sys/mman sys/prctl sys/resource sys/shm sys/stat sys/syscall sys/timerfd sys/wait time unistd";
+        + "sys/ioctl sys/mman sys/prctl sys/resource sys/shm sys/stat sys/syscall sys/timerfd sys/wait time unistd "
+        + "sys/socket netinet/in netinet/tcp net/if_arp linux/capability linux/if_ether linux/rtnetlink "
+        + "linux/inet_diag linux/sock_diag";
 
     /// <summary>The sizes and values that code outside of <c>HaAgent.Linux</c> relies on.</summary>
     private static readonly string[] Assumptions =
@@ -21,6 +23,8 @@ public partial class LibcAbiTests
         "offsetof(struct dirent64, d_reclen) == 16 && offsetof(struct dirent64, d_name) == 19",
         "WDIOC_GETSUPPORT == 0x80285700 && WDIOC_SETTIMEOUT == 0xC0045706 && WDIOC_GETTIMEOUT == 0x80045707",
         "TFD_CLOEXEC == O_CLOEXEC && IN_CLOEXEC == O_CLOEXEC && IN_NONBLOCK == O_NONBLOCK",
+        "SOCK_CLOEXEC == O_CLOEXEC && SOCK_NONBLOCK == O_NONBLOCK && _LINUX_CAPABILITY_VERSION_3 == 0x20080522",
+        "sizeof(struct ifaddrmsg) == 8 && sizeof(struct inet_diag_sockid) == 48 && sizeof(struct nlmsghdr) == 16",
     ];
 
     [Theory(Explicit = true)]

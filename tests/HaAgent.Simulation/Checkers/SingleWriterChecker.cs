@@ -19,6 +19,9 @@ internal sealed class SingleWriterChecker
     /// <summary>The time that a restarted or resumed agent or guard needs for its first action.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(1);
 
+    /// <summary>Allows for a drift of 0.1% per clock over the longest lease.</summary>
+    private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
+
     private readonly SimCluster _cluster;
     private readonly InvariantExemptions _exemptions;
     private readonly Dictionary<SimNode, TimeSpan> _lastUnguardedAt = [];
@@ -80,8 +83,20 @@ internal sealed class SingleWriterChecker
                     $"{holder} acquired the leader lock while {node} could still acknowledge writes"
                 );
             }
+
+            if (node.Name != holder && !_exemptions.IsLockUnreliable && ClaimsFloatingIp(node))
+            {
+                _cluster.Violations.Add(
+                    "S2",
+                    $"{holder} acquired the leader lock while {node} could still have the floating IP address"
+                );
+            }
         }
     }
+
+    /// <summary>Returns whether the node's last claim, without the extension of a pause, is still in effect.</summary>
+    private static bool ClaimsFloatingIp(SimNode node) =>
+        node.Agent?.StatusCache.Latest?.FloatingIpClaim.Until.Ticks - node.Host.Boottime > ClockDriftTolerance.Ticks;
 
     private bool IsExempt(SimNode node)
     {

@@ -54,6 +54,9 @@ public sealed record AgentConfiguration
     /// <summary>Settings of this node that are merged into the whole document. A null value removes a key.</summary>
     public JsonObject LocalOverrides { get; init; } = [];
 
+    /// <summary>Whether the agent is started with <c>CAP_NET_ADMIN</c> and <c>CAP_NET_RAW</c>.</summary>
+    public bool HasNetworkCapabilities { get; init; }
+
     public const string Superuser = "postgres";
 
     /// <summary>A libpq connection string for the replication user, without the password.</summary>
@@ -79,6 +82,17 @@ public sealed record AgentConfiguration
 
         Merge(document, LocalOverrides);
         return string.Concat(document.Select(section => FormatSection(section.Key, section.Value)));
+    }
+
+    /// <summary>Returns a copy with floating IP addresses on <c>eth0</c> of <see cref="Host"/>.</summary>
+    public AgentConfiguration WithFloatingIp(params string[] addresses)
+    {
+        var overrides = LocalOverrides.DeepClone().AsObject();
+        var list = new JsonArray([.. addresses.Select(address => JsonValue.Create(address))]);
+        var section = new JsonObject { ["address"] = list, ["interface"] = "eth0" };
+        Merge(overrides, new() { ["haagent"] = new JsonObject { ["floating_ip"] = section } });
+        Merge(overrides, new() { ["postgresql"] = new JsonObject { ["listen"] = $"*:{PostgresPort}" } });
+        return this with { LocalOverrides = overrides, AllowedClients = "all", HasNetworkCapabilities = true };
     }
 
     private JsonObject BuildDocument() =>

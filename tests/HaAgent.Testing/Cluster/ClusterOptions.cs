@@ -47,6 +47,12 @@ public sealed record ClusterOptions
     /// </summary>
     public TestNetwork? Network { get; init; }
 
+    /// <summary>
+    /// Whether the primary holds <see cref="TestNetwork.FloatingAddress"/>. All servers then use the same port. This
+    /// requires a <see cref="Network"/>.
+    /// </summary>
+    public bool UseFloatingIp { get; init; }
+
     public bool UseHaProxy { get; init; }
 
     /// <summary>Whether each agent serves the web page.</summary>

@@ -324,6 +324,14 @@ public sealed class TestCluster : IAsyncDisposable
     public WriterClient StartWriterThroughHaProxy(TimeSpan interval) =>
         WriterClient.Start([GetHaProxyConnectionString(HaProxy!.WritePort)], interval);
 
+    /// <summary>Starts a client that writes through the floating IP address.</summary>
+    public WriterClient StartWriterThroughFloatingIp(TimeSpan interval)
+    {
+        var node = _nodes[0].Configuration;
+        var target = TestNode.BuildConnectionString(node, node.PostgresPort, _options.Network!.FloatingAddress);
+        return WriterClient.Start([target], interval);
+    }
+
     public string GetHaProxyConnectionString(int port) => TestNode.BuildConnectionString(_nodes[0].Configuration, port);
 
     /// <summary>Reads a key of this cluster from the DCS. Returns null if the key does not exist.</summary>
@@ -459,9 +467,12 @@ public sealed class TestCluster : IAsyncDisposable
             Host = _options.Network?[name],
             AllowedClients = _options.Network?.Subnet ?? "127.0.0.1/32",
             RestPort = Ports.Lease(_options.PreferredPorts.Rest + offset),
-            PostgresPort = Ports.Lease(_options.PreferredPorts.Postgres + offset),
             WebPort = _options.UseWebPage ? Ports.Lease(_options.PreferredPorts.Web + offset) : null,
             RestPassword = _options.RestPassword,
+            PostgresPort =
+                _options.UseFloatingIp && offset > 0
+                    ? _nodes[0].Configuration.PostgresPort
+                    : Ports.Lease(_options.PreferredPorts.Postgres + offset),
             DcsSection = Dcs.BuildAgentSection(name),
             DataDirectory = Path.Combine(directory, "data"),
             RunDirectory = ServiceUser.CreateDirectory(Path.Combine(directory, "run"), OwnerOnly),
@@ -472,6 +483,11 @@ public sealed class TestCluster : IAsyncDisposable
             DcsOverrides = _options.DcsOverrides,
             LocalOverrides = _options.LocalOverrides,
         };
+        if (_options.UseFloatingIp)
+        {
+            configuration = configuration.WithFloatingIp(_options.Network!.FloatingAddress);
+        }
+
         return new TestNode(
             _options.Password is { } password ? configuration with { SuperuserPassword = password } : configuration,
             directory,

@@ -124,6 +124,7 @@ public sealed partial class TestNode : IAsyncDisposable
                     OutputPipe = _blocker?.LogPipe,
                     WorkingDirectory = RootDirectory,
                     Host = Configuration.Host,
+                    HasNetworkCapabilities = Configuration.HasNetworkCapabilities,
                     Wrapper = wrapper ?? [],
                     Environment = new Dictionary<string, string?>(
                         _blocker?.Environment ?? environment ?? new Dictionary<string, string?>()

@@ -29,6 +29,9 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
 
     /// <summary>Whether to run the process as <see cref="ServiceUser"/>.</summary>
     public bool Unprivileged { get; init; } = true;
+
+    /// <summary>Whether an unprivileged process gets <c>CAP_NET_ADMIN</c> and <c>CAP_NET_RAW</c>.</summary>
+    public bool HasNetworkCapabilities { get; init; }
 }
 
 /// <summary>
@@ -70,7 +73,10 @@ public sealed class ChildProcess : IAsyncDisposable
             WorkingDirectory = spec.WorkingDirectory ?? "/",
         };
         var privileged = (spec.Host?.CommandPrefix ?? []).Concat(spec.Wrapper);
-        foreach (var prefixArgument in privileged.Concat(spec.Unprivileged ? ServiceUser.CommandPrefix : []))
+        var serviceUser = spec.HasNetworkCapabilities
+            ? ServiceUser.CommandPrefixWithNetworkCapabilities
+            : ServiceUser.CommandPrefix;
+        foreach (var prefixArgument in privileged.Concat(spec.Unprivileged ? serviceUser : []))
         {
             start.ArgumentList.Add(prefixArgument);
         }

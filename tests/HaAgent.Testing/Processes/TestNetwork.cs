@@ -28,6 +28,15 @@ public sealed class TestNetwork : IAsyncDisposable
     /// <summary>The address on which the DCS must listen.</summary>
     public string DcsAddress => GetAddress(2);
 
+    /// <summary>An address in <see cref="Subnet"/> that no host has.</summary>
+    public string FloatingAddress => GetAddress(100);
+
+    /// <summary>An IPv6 address that no host has. It is reachable after <see cref="EnableIPv6Async"/>.</summary>
+    public string FloatingIPv6Address => GetIPv6Address(100);
+
+    /// <summary>The IPv6 address of the test process, after <see cref="EnableIPv6Async"/>.</summary>
+    public string ClientIPv6Address => GetIPv6Address(1);
+
     private string Bridge => $"hatest{_number}";
 
     public TestHost this[string name] => _hosts[name];
@@ -51,6 +60,16 @@ public sealed class TestNetwork : IAsyncDisposable
         {
             await network.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>Gives the test process and each host an IPv6 address.</summary>
+    public async Task EnableIPv6Async()
+    {
+        await RunIpAsync("address", "add", ClientIPv6Address + "/64", "dev", Bridge, "nodad");
+        foreach (var (index, host) in _hosts.Values.Index())
+        {
+            await host.RunIpAsync("address", "add", GetIPv6Address(11 + index) + "/64", "dev", "eth0", "nodad");
         }
     }
 
@@ -162,6 +181,9 @@ public sealed class TestNetwork : IAsyncDisposable
 
     private string GetVethName(int index) => $"hat{_number}x{index}";
 
+    private string GetIPv6Address(int lastGroup) =>
+        string.Create(CultureInfo.InvariantCulture, $"fd00:213:{_number + 1}::{lastGroup}");
+
     private string GetAddress(int lastOctet) =>
         string.Create(CultureInfo.InvariantCulture, $"10.213.{_number}.{lastOctet}");
 }
@@ -172,4 +194,10 @@ public sealed record TestHost(string Namespace, string Address)
 {
     /// <summary>The arguments to put before a command so that it runs on this host. This requires root.</summary>
     public IReadOnlyList<string> CommandPrefix => ["nsenter", $"--net=/run/netns/{Namespace}", "--"];
+
+    /// <summary>Runs <c>ip</c> on this host and returns its output.</summary>
+    public async Task<string> RunIpAsync(params string[] arguments) =>
+        (await CommandRunner.RunAsync(InstalledPrograms.Ip, ["-n", Namespace, .. arguments], TimeSpan.FromSeconds(10)))
+            .EnsureSuccess()
+            .Out;
 }

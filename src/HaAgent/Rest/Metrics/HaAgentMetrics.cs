@@ -31,6 +31,7 @@ internal static class HaAgentMetrics
             Format(GetGuardState(status?.Guard)),
             "Values: 0=off, 1=watching, 2=missing, 3=fired"
         );
+        WriteFloatingIp(metrics, status?.FloatingIp);
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
         WriteRecreatedSlots(metrics, status);
         WriteReplicationLag(metrics, status?.ReplicationLag);
@@ -92,6 +93,18 @@ internal static class HaAgentMetrics
             "Value is 1 while the PgBouncer on this host is known to point to the leader.",
             pooler.FollowsLeader
         );
+    }
+
+    private static void WriteFloatingIp(MetricsWriter metrics, FloatingIpReading? reading)
+    {
+        if (reading is not null)
+        {
+            metrics.WriteFlag(
+                "haagent_floating_ip_held",
+                "Value is 1 while this host has all floating IP addresses.",
+                reading.IsHeld
+            );
+        }
     }
 
     private static void WriteLease(MetricsWriter metrics, NodeStatus? status)

@@ -41,6 +41,7 @@ internal sealed class SettingProbe : IDisposable
         ("consul.service_", "consul: {register_service: true}"),
         ("consul.verify", "consul: {scheme: https}"),
         ("haagent.pgbouncer.", "haagent: {pgbouncer: {poolers: [pooler]}}"),
+        ("haagent.floating_ip.", "haagent: {floating_ip: {address: 192.0.2.1, interface: eth0}}"),
         ("restapi.authentication.", "restapi: {authentication: {username: a, password: b}}"),
         ("standby_cluster.", "standby_cluster: {host: source}"),
     ];

@@ -1,0 +1,132 @@
+using System.Buffers.Binary;
+using System.ComponentModel;
+using System.Runtime.InteropServices;
+using HaAgent.Linux;
+
+namespace HaAgent.Routing.FloatingIp;
+
+/// <summary>Selects the Ethernet frames of one protocol that have an IP address at the given offset.</summary>
+internal sealed record FrameFilter(ushort Protocol, int Offset, byte[] Address);
+
+/// <summary>Sends and receives Ethernet frames on one interface, without blocking; see packet(7).</summary>
+/// <remarks>All methods throw <see cref="Win32Exception"/> if a system call fails.</remarks>
+internal sealed class PacketSocket : IDisposable
+{
+    /// <summary>The kernel truncates each frame to this size, which is enough for all headers.</summary>
+    private const int CaptureSize = 128;
+
+    /// <summary>Limits the work that a flood of frames can cause between two renewals of the address.</summary>
+    private const int MaxFramesPerCall = 1024;
+
+    // The operation codes of classic BPF.
+    private const ushort LoadWord = 0x20;
+    private const ushort JumpIfEqual = 0x15;
+    private const ushort Return = 0x06;
+
+    private PacketSocket(int descriptor, int interfaceIndex, byte[] macAddress) =>
+        (Descriptor, InterfaceIndex, MacAddress) = (descriptor, interfaceIndex, macAddress);
+
+    public int Descriptor { get; }
+
+    public int InterfaceIndex { get; }
+
+    /// <summary>The hardware address of the interface.</summary>
+    public byte[] MacAddress { get; }
+
+    /// <summary>Opens a socket. Returns null if the interface does not use Ethernet frames.</summary>
+    public static PacketSocket? Open(int interfaceIndex, FrameFilter filter)
+    {
+        // A socket with the protocol 0 receives nothing until it is bound, so no frame bypasses the filter.
+        var descriptor = Check(Libc.socket(Libc.AF_PACKET, Libc.SOCK_RAW | Libc.O_CLOEXEC | Libc.O_NONBLOCK, 0));
+        PacketSocket? socket = null;
+        try
+        {
+            Attach(descriptor, filter);
+
+            // struct sockaddr_ll has the family, protocol, interface index, hardware type, two bytes, and the address.
+            var name = new byte[20];
+            var size = name.Length;
+            name[0] = Libc.AF_PACKET;
+            BinaryPrimitives.WriteUInt16BigEndian(name.AsSpan(2), filter.Protocol);
+            BitConverter.TryWriteBytes(name.AsSpan(4), interfaceIndex);
+            Check(Libc.bind(descriptor, name, size));
+            Check(Libc.getsockname(descriptor, name, ref size));
+            var isEthernet = BitConverter.ToUInt16(name, 8) == Libc.ARPHRD_ETHER;
+            socket = isEthernet ? new PacketSocket(descriptor, interfaceIndex, name[12..18]) : null;
+            return socket;
+        }
+        finally
+        {
+            if (socket is null)
+            {
+                _ = Libc.close(descriptor);
+            }
+        }
+    }
+
+    /// <summary>Sends a frame. If the queue of the interface is full, the frame is lost.</summary>
+    public void Send(ReadOnlySpan<byte> frame)
+    {
+        if (Libc.send(Descriptor, frame, frame.Length) < 0)
+        {
+            ThrowUnlessTransient();
+        }
+    }
+
+    /// <summary>Returns the frames that have arrived since the last call.</summary>
+    public List<byte[]> Receive()
+    {
+        var frames = new List<byte[]>();
+        Span<byte> buffer = stackalloc byte[CaptureSize];
+        while (frames.Count < MaxFramesPerCall)
+        {
+            var size = (int)Libc.recv(Descriptor, buffer, buffer.Length);
+            if (size < 0)
+            {
+                ThrowUnlessTransient();
+                break;
+            }
+
+            frames.Add(buffer[..size].ToArray());
+        }
+
+        return frames;
+    }
+
+    public void Dispose() => _ = Libc.close(Descriptor);
+
+    private static unsafe void Attach(int descriptor, FrameFilter filter)
+    {
+        var program = new List<Instruction>();
+        for (var offset = 0; offset < filter.Address.Length; offset += 4)
+        {
+            var word = BinaryPrimitives.ReadUInt32BigEndian(filter.Address.AsSpan(offset));
+            program.Add(new(LoadWord, 0, 0, (uint)(filter.Offset + offset)));
+            program.Add(new(JumpIfEqual, SkipIfTrue: 1, SkipIfFalse: 0, word));
+            program.Add(new(Return, 0, 0, 0));
+        }
+
+        program.Add(new(Return, 0, 0, CaptureSize));
+        fixed (Instruction* instructions = CollectionsMarshal.AsSpan(program))
+        {
+            // struct sock_fprog has the number of instructions and a pointer to them.
+            var header = stackalloc nint[] { program.Count, (nint)instructions };
+            Check(Libc.setsockopt(descriptor, Libc.SOL_SOCKET, Libc.SO_ATTACH_FILTER, header, 2 * sizeof(nint)));
+        }
+    }
+
+    private static void ThrowUnlessTransient()
+    {
+        if (Marshal.GetLastPInvokeError() is var error and not (Libc.EAGAIN or Libc.ENOBUFS))
+        {
+            throw new Win32Exception(error);
+        }
+    }
+
+    private static int Check(int result) =>
+        result < 0 ? throw new Win32Exception(Marshal.GetLastPInvokeError()) : result;
+
+    /// <summary><c>struct sock_filter</c>.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct Instruction(ushort Code, byte SkipIfTrue, byte SkipIfFalse, uint Operand);
+}

@@ -1,0 +1,242 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.FloatingIp;
+
+public class FloatingIpOperationTests : FloatingIpTestBase
+{
+    private const string Added = "Added the floating IP address";
+
+    private string[] BothAddresses => [Network.FloatingAddress, Network.FloatingIPv6Address];
+
+    [Fact]
+    public Task SurvivesAgentRestarts_AndMovesInSwitchover()
+    {
+        var options = new ClusterOptions { TtlSeconds = 60, LoopWaitSeconds = 1 };
+        return RunAsync(options, async () =>
+        {
+            var first = await WaitForHolderAsync();
+            await AssertAddressesAreNoSourceAsync(first);
+            await RestartAgentAsync(first);
+            await SwitchOverAsync(first);
+            await AssertConflictIsReportedAsync(GetOther(first));
+            await AssertHostProblemsAreReportedAsync(first);
+            await AssertClientsAreRefusedAfterRemovalAsync(GetOther(first));
+        });
+    }
+
+    private async Task AssertAddressesAreNoSourceAsync(TestNode primary)
+    {
+        // The longest common prefix would select the floating address for the second destination.
+        foreach (var destination in (string[])[Network.DcsAddress, Network.FloatingIPv6Address[..^1] + "1"])
+        {
+            var route = await Network[primary.Name].RunIpAsync("route", "get", destination);
+            Assert.Matches(@"src \S+[.:]1[12] ", route);
+        }
+    }
+
+    private async Task RestartAgentAsync(TestNode primary)
+    {
+        await using var writer = Cluster.StartWriterThroughFloatingIp(TimeSpan.FromMilliseconds(20));
+        await writer.WaitForCommitAsync(ShortTimeout);
+        AssertOnlyAgentHasCapabilities(primary);
+
+        await primary.KillAgentAsync();
+        primary.Start();
+        await Cluster.WaitForLeaderAsync(primary, LongTimeout);
+        primary.Agent.Send(Signal.User2);
+        await Eventually.HoldsAsync("the agent has restarted in place", LongTimeout, () =>
+            CountLogLines(primary, " starts: member ") == 3
+        );
+        await Cluster.WaitForLeaderAsync(primary, LongTimeout);
+        await TestCluster.WaitForCyclesAsync(primary, 1, LongTimeout);
+
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.Equal("", writer.LastFailure);
+        Assert.Equal(2, CountLogLines(primary, Added));
+        Assert.Equal("1", await GetMetricAsync(primary, "haagent_floating_ip_held"));
+        AssertOnlyAgentHasCapabilities(primary);
+    }
+
+    private static void AssertOnlyAgentHasCapabilities(TestNode node)
+    {
+        const string None = "0000000000000000";
+        Assert.Equal("0000000000003000", ReadStatus($"/proc/{node.Agent.Pid}", "CapEff"));
+        Assert.Equal(None, ReadStatus($"/proc/{node.FindPostmasterPid()}", "CapPrm"));
+        Assert.All(node.FindGuards(), guard => Assert.Equal(None, ReadStatus($"/proc/{guard.Pid}", "CapPrm")));
+
+        // Any thread that runs managed code can start a child, or a thread that starts one. The runtime of a managed
+        // build has other threads too.
+        string[] nativeThreads =
+        [
+            ".NET SynchManag",
+            ".NET EventPipe",
+            ".NET DebugPipe",
+            ".NET Debugger",
+            ".NET Tiered Com",
+        ];
+        foreach (var thread in Directory.GetDirectories($"/proc/{node.Agent.Pid}/task"))
+        {
+            if (ReadStatus(thread, "Name") is { } name && !nativeThreads.Contains(name))
+            {
+                Assert.Equal((name, None), (name, ReadStatus(thread, "CapAmb") ?? None));
+            }
+        }
+    }
+
+    /// <summary>Returns a field of the file <c>status</c>, or null if the thread has exited.</summary>
+    private static string? ReadStatus(string directory, string field)
+    {
+        try
+        {
+            return File.ReadLines($"{directory}/status")
+                .Select(line => line.Split(":\t"))
+                .First(parts => parts[0] == field)[1];
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    private async Task SwitchOverAsync(TestNode old)
+    {
+        // PostgreSQL closes its connections in a switchover, so another server stands for a connection pooler.
+        await using var server = ChildProcess.Start(
+            new(InstalledPrograms.Dnsmasq, ["--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--port=5353"])
+            {
+                LogFile = Path.Join(old.RootDirectory, "dnsmasq.log"),
+                Host = Network[old.Name],
+            }
+        );
+        var clients = await Task.WhenAll(BothAddresses.Select(address => WaitForConnectionAsync(address, 5353)));
+        await using var writer = Cluster.StartWriterThroughFloatingIp(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        await RequestSwitchoverAsync(old);
+        await WaitForTakeoverAsync(old);
+
+        foreach (var client in clients)
+        {
+            using var timeout = new CancellationTokenSource(ShortTimeout);
+            var error = await Assert.ThrowsAsync<SocketException>(async () =>
+                await client.ReceiveAsync(new byte[1], timeout.Token)
+            );
+            Assert.Equal(SocketError.ConnectionReset, error.SocketErrorCode);
+            client.Dispose();
+        }
+
+        // Without an announcement, the neighbor cache of the client would point to the old primary for much longer.
+        (await WaitForConnectionAsync(Network.FloatingIPv6Address, old.Configuration.PostgresPort)).Dispose();
+        await writer.WaitForCommitAsync(ShortTimeout);
+        var gap = FormattableString.Invariant($"{writer.GetLongestInterruption().Duration.TotalSeconds:0.00} s");
+        TestArtifacts.RecordMeasurement("write gap of a switchover through the floating IP address", gap, "0.5 s");
+        await AssertNoRowsLostAsync(writer, GetOther(old));
+    }
+
+    private async Task AssertConflictIsReportedAsync(TestNode primary)
+    {
+        // The network of the test process answers for these addresses.
+        string[] taken = [Network.DcsAddress, Network.ClientIPv6Address];
+        var configuration = primary.Configuration;
+        await ReloadAsync(primary, configuration.WithFloatingIp(taken), expectedAddresses: 0);
+        foreach (var address in taken)
+        {
+            await Eventually.HoldsAsync($"the conflict for {address} is reported", LongTimeout, () =>
+                CountLogLines(primary, $" answers for {address}") > 0
+            );
+            var assigned = await Network[primary.Name].RunIpAsync("address");
+            Assert.DoesNotContain($" {address}/", assigned, StringComparison.Ordinal);
+        }
+
+        await WaitForListedProblemAsync(primary, "floating IP address: another host with the MAC address");
+        await ReloadAsync(primary, configuration, expectedAddresses: 2);
+    }
+
+    private async Task AssertHostProblemsAreReportedAsync(TestNode replica)
+    {
+        var ownAddress = replica.Configuration.Address[..^2] + "99";
+        await Network[replica.Name].RunIpAsync("address", "add", ownAddress + "/32", "dev", "eth0");
+        await ReloadAsync(replica, replica.Configuration.WithFloatingIp(ownAddress), expectedAddresses: 0);
+        await Eventually.HoldsAsync("the foreign address is reported", LongTimeout, () =>
+            CountLogLines(replica, $"another program has assigned {ownAddress}") > 0
+        );
+        Assert.Contains(ownAddress, await Network[replica.Name].RunIpAsync("address"), StringComparison.Ordinal);
+
+        await replica.KillAgentAsync();
+        replica.WriteConfiguration(
+            replica.Configuration.WithFloatingIp(BothAddresses) with
+            {
+                HasNetworkCapabilities = false,
+            }
+        );
+        replica.Start();
+        await WaitForListedProblemAsync(
+            replica,
+            "floating IP address: this process lacks CAP_NET_ADMIN and CAP_NET_RAW"
+        );
+        await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+    }
+
+    /// <summary>Removes the addresses while no other host can take them, so that only the agent can respond.</summary>
+    private async Task AssertClientsAreRefusedAfterRemovalAsync(TestNode primary)
+    {
+        Assert.Equal(200, (await primary.Rest.PatchConfigAsync(new JsonObject { ["pause"] = true })).StatusCode);
+        await Cluster.WaitForCyclesAsync(2, LongTimeout);
+        foreach (var address in BothAddresses)
+        {
+            (await WaitForConnectionAsync(address, primary.Configuration.PostgresPort)).Dispose();
+        }
+
+        await primary.RunPgCtlAsync("stop", "--mode=fast");
+        await WaitForAddressesAsync(primary, 0);
+        await Task.WhenAll(BothAddresses.Select(AssertRefusedAsync));
+    }
+
+    private async Task RequestSwitchoverAsync(TestNode old)
+    {
+        var request = new JsonObject { ["leader"] = old.Name, ["candidate"] = GetOther(old).Name };
+        var response = await old.Rest.PostAsync("/switchover", request);
+        Assert.True(response.StatusCode == 200, response.Body);
+    }
+
+    private Task ReloadAsync(TestNode node, AgentConfiguration configuration, int expectedAddresses)
+    {
+        node.WriteConfiguration(configuration);
+        node.Agent.Send(Signal.Hangup);
+        return WaitForAddressesAsync(node, expectedAddresses);
+    }
+
+    private async Task AssertRefusedAsync(string address)
+    {
+        var port = Cluster.Nodes[0].Configuration.PostgresPort;
+        var error = await Assert.ThrowsAsync<SocketException>(() => ConnectAsync(address, port));
+        Assert.Equal(SocketError.ConnectionRefused, error.SocketErrorCode);
+    }
+
+    private static Task<Socket> WaitForConnectionAsync(string address, int port) =>
+        Eventually.FindAsync<Socket>($"{address} accepts a connection", TimeSpan.FromSeconds(8), async () =>
+        {
+            try
+            {
+                return await ConnectAsync(address, port);
+            }
+            catch (SocketException)
+            {
+                return null;
+            }
+        });
+
+    private static async Task<Socket> ConnectAsync(string address, int port)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var timeout = new CancellationTokenSource(ShortTimeout);
+        await socket.ConnectAsync(IPAddress.Parse(address), port, timeout.Token);
+        return socket;
+    }
+}
