@@ -5,6 +5,9 @@ using HaAgent.Rest.Http;
 using HaAgent.Rest.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using HttpListener = HaAgent.Rest.Http.HttpListener;
 
 namespace HaAgent.Web.Hosting;
@@ -57,8 +60,11 @@ internal sealed class WebListener(
     {
         var addresses = await HttpListener.ResolveAsync(listen.Host, cancellationToken);
         var builder = CreateBuilder(api);
-        builder.Services.AddSingleton<ILoggerFactory>(new ListenerLoggerFactory(loggerFactory, clock));
-        builder.WebHost.UseSockets(sockets => sockets.MaxReadBufferSize = BufferBytes);
+        var loggers = new ListenerLoggerFactory(loggerFactory, clock);
+        var socketOptions = Options.Create(new SocketTransportOptions { MaxReadBufferSize = BufferBytes });
+        var transport = new ThrottledTransport(new SocketTransportFactory(socketOptions, loggers), WaitForTokenAsync);
+        builder.Services.AddSingleton<ILoggerFactory>(loggers);
+        builder.Services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(transport);
         builder.WebHost.ConfigureKestrel(kestrel => Configure(kestrel, addresses, listen.Port));
 
         _application = builder.Build();
@@ -104,16 +110,8 @@ internal sealed class WebListener(
         HttpListener.AddEndpoints(kestrel, addresses, port, endpoint =>
         {
             endpoint.Protocols = HttpProtocols.Http1;
-            endpoint.Use(http => connection => ServeAsync(connection, http));
+            endpoint.Use(http => connection => new WebConnection(connection, tls).RunAsync(http));
         });
-    }
-
-    private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate http)
-    {
-        if (await WaitForTokenAsync())
-        {
-            await new WebConnection(connection, tls).RunAsync(http);
-        }
     }
 
     private async Task ThrottleAsync(HttpContext context, RequestDelegate next)
