@@ -57,6 +57,33 @@ groups:
           summary: '{{ $labels.scope }}/{{ $labels.name }} has not reached the DCS for longer than ttl.'
           runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
 
+      - alert: HaAgentPoolerDown
+        expr: haagent_pgbouncer_up == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'PgBouncer on {{ $labels.scope }}/{{ $labels.name }} does not respond.'
+          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+
+      - alert: HaAgentPoolerNotFollowing
+        expr: haagent_pgbouncer_follows_leader == 0 and haagent_pgbouncer_up == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'PgBouncer on {{ $labels.scope }}/{{ $labels.name }} does not point to the leader.'
+          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+
+      - alert: HaAgentFloatingIpMissing
+        expr: sum by (scope) (haagent_floating_ip_held) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No member of cluster {{ $labels.scope }} has the floating IP address.'
+          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+
       - alert: HaAgentDown
         expr: up{job="haagent"} == 0
         for: 1m

@@ -13,7 +13,10 @@ public partial class PrometheusTests : ClusterTestBase
     /// <summary>The metrics that exist only if a feature is configured that the test cluster lacks.</summary>
     private static readonly string[] OptionalMetrics =
     [
+        "haagent_floating_ip_held",
         "haagent_logical_slot_recreated",
+        "haagent_pgbouncer_follows_leader",
+        "haagent_pgbouncer_up",
         "haagent_restapi_certificate_expiry",
     ];
 

@@ -137,6 +137,69 @@ tests:
       - alertname: HaAgentDcsUnavailable
         eval_time: 15m
 
+  - name: HaAgentPoolerDown fires
+    interval: 1m
+    input_series:
+      - { series: 'haagent_pgbouncer_up{scope="demo",name="a"}', values: '0x20' }
+    alert_rule_test:
+      - alertname: HaAgentPoolerDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, scope: demo, name: a }
+            exp_annotations:
+              summary: 'PgBouncer on demo/a does not respond.'
+              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+  - name: HaAgentPoolerDown does not fire
+    interval: 1m
+    input_series:
+      - { series: 'haagent_pgbouncer_up{scope="demo",name="a"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: HaAgentPoolerDown
+        eval_time: 15m
+
+  - name: HaAgentPoolerNotFollowing fires
+    interval: 1m
+    input_series:
+      - { series: 'haagent_pgbouncer_follows_leader{scope="demo",name="a"}', values: '0x20' }
+      - { series: 'haagent_pgbouncer_up{scope="demo",name="a"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: HaAgentPoolerNotFollowing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, scope: demo, name: a }
+            exp_annotations:
+              summary: 'PgBouncer on demo/a does not point to the leader.'
+              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+  - name: HaAgentPoolerNotFollowing does not fire
+    interval: 1m
+    input_series:
+      - { series: 'haagent_pgbouncer_follows_leader{scope="demo",name="a"}', values: '0x20' }
+      - { series: 'haagent_pgbouncer_up{scope="demo",name="a"}', values: '0x20' }
+    alert_rule_test:
+      - alertname: HaAgentPoolerNotFollowing
+        eval_time: 15m
+
+  - name: HaAgentFloatingIpMissing fires
+    interval: 1m
+    input_series:
+      - { series: 'haagent_floating_ip_held{scope="demo",name="a"}', values: '0x20' }
+    alert_rule_test:
+      - alertname: HaAgentFloatingIpMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: critical, scope: demo }
+            exp_annotations:
+              summary: 'No member of cluster demo has the floating IP address.'
+              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+  - name: HaAgentFloatingIpMissing does not fire
+    interval: 1m
+    input_series:
+      - { series: 'haagent_floating_ip_held{scope="demo",name="a"}', values: '0x20' }
+      - { series: 'haagent_floating_ip_held{scope="demo",name="b"}', values: '1x20' }
+    alert_rule_test:
+      - alertname: HaAgentFloatingIpMissing
+        eval_time: 15m
+
   - name: HaAgentDown fires
     interval: 1m
     input_series:
