@@ -58,6 +58,7 @@ nav:
       - HAProxy and Keepalived: deployments/haproxy-keepalived.md
       - Strict synchronous replication: deployments/synchronous.md
       - PgBouncer and pgBackRest: deployments/pgbouncer-pgbackrest.md
+      - Consul and a floating IP address: deployments/consul-floating-ip.md
       - TLS everywhere: deployments/tls.md
   - Operate:
       - Routine operations: operations.md

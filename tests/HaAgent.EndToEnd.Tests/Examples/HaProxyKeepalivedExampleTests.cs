@@ -11,6 +11,20 @@ public class HaProxyKeepalivedExampleTests() : DeploymentTestBase("haproxy-keepa
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
         await KillActiveProxyAsync();
 
+        await SwitchOverWithPushAsync();
         await StopClientsAndAssertSafetyAsync();
+    }
+
+    private async Task SwitchOverWithPushAsync()
+    {
+        await Deployment.RunSectionAsync("Make HAProxy follow at once");
+
+        await SwitchOverAsync("with the push");
+
+        var leader = await WaitUntilHealthyAsync();
+        foreach (var proxy in Deployment.Hosts.Where(host => host.Role == "proxy"))
+        {
+            await proxy.WaitForLogAsync($@"Server primary/{leader.Name} is UP.*changed from CLI");
+        }
     }
 }

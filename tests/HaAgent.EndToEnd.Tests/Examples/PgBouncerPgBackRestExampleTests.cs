@@ -11,6 +11,8 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
         await UpgradeAsync();
         await ReinitializeFromBackupAsync();
 
+        await SwitchOverWithHandoverAsync();
+        await KillLeadersPoolerAsync();
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
         await KillActiveProxyAsync();
         await StopClientsAndAssertSafetyAsync();
@@ -40,6 +42,32 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
         await leader.RunAsync($"haagentctl reinit demo {replica.Name} --force");
 
         await replica.WaitForLogAsync("replica has been created using pgbackrest");
+    }
+
+    private async Task SwitchOverWithHandoverAsync()
+    {
+        await Deployment.RunSectionAsync("Hold the clients during a switchover");
+        var leader = await WaitUntilHealthyAsync();
+        foreach (var server in Servers)
+        {
+            await server.WaitUntilAsync($"grep host={leader.Address} /etc/pgbouncer/leader/databases.ini");
+        }
+
+        Assert.Equal(0, await SwitchOverAsync("through PgBouncer"));
+    }
+
+    private async Task KillLeadersPoolerAsync()
+    {
+        var leader = await WaitUntilHealthyAsync();
+
+        await leader.KillAndKeepDownAsync("pgbouncer");
+
+        await leader.WaitUntilAsync($"haagentctl list | grep '{leader.Name}: .*PgBouncer'");
+        await leader.WaitForLogAsync(
+            $"(?s)pgbouncer.service: Main process exited.*Server primary/{leader.Name} is DOWN"
+        );
+        await WaitForCommitAsync();
+        await leader.RunAsync("systemctl start pgbouncer");
     }
 
     private async Task RestoreToPointInTimeAsync()

@@ -1,0 +1,46 @@
+using HaAgent.Testing;
+using Npgsql;
+
+namespace HaAgent.EndToEnd.Tests.Examples;
+
+/// <summary>Runs docs/deployments/consul-floating-ip.md.</summary>
+public class ConsulFloatingIpExampleTests() : DeploymentTestBase("consul-floating-ip")
+{
+    [Fact]
+    public async Task PoolersAndAddressFollowTheLeader_ThroughSwitchoverAndLossOfHostAndPooler()
+    {
+        await InstallAsync("10.0.0.21:6432", "10.0.0.22:6432");
+        var direct = (await Deployment.ExposeAsync($"{FloatingAddress}:5432")).ConnectionString;
+
+        Assert.Equal(0, await SwitchOverAsync("through PgBouncer"));
+        await AssertAddressAndServiceFollowLeaderAsync(direct);
+
+        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
+        await AssertAddressAndServiceFollowLeaderAsync(direct);
+
+        foreach (var pooler in Deployment.Hosts.Where(host => host.Role == "pooler"))
+        {
+            await pooler.KillAndKeepDownAsync("pgbouncer");
+            await WaitForCommitAsync();
+            await pooler.RunAsync("systemctl start pgbouncer");
+        }
+
+        await StopClientsAndAssertSafetyAsync();
+    }
+
+    private async Task AssertAddressAndServiceFollowLeaderAsync(string connectionString)
+    {
+        var leader = await WaitUntilHealthyAsync();
+        Assert.Same(leader, await WaitForFloatingAddressAsync());
+        await Eventually.HoldsAsync("the floating address leads to the primary", Timeout, async () =>
+        {
+            await using var connection = new NpgsqlConnection(connectionString);
+            await connection.OpenAsync();
+            await using var query = new NpgsqlCommand("SELECT pg_is_in_recovery()", connection);
+            return await query.ExecuteScalarAsync() is false;
+        });
+        await leader.WaitUntilAsync(
+            $"consul watch -type=service -service=demo -tag=primary -passingonly=true | grep demo/{leader.Name}"
+        );
+    }
+}
