@@ -52,23 +52,7 @@ internal static class StartupDryRun
     {
         var errors = new List<ConfigurationException>();
         var warnings = new List<string>();
-        IDcsBackend? dcs = null;
-        if (DcsSections.Find(local.Root) is var (name, _))
-        {
-            dcs = ReadCollectingErrors(
-                local.Root,
-                root =>
-                    DcsFactory.Create(
-                        name,
-                        root[name] as JsonObject ?? [],
-                        local.Scope,
-                        local.Namespace,
-                        local.Name.Value
-                    ),
-                errors
-            );
-        }
-
+        var dcs = ReadDcs(local, errors);
         var isDcsValid = errors.Count == 0;
         ReadCollectingErrors(local.Root, WebOptions.Read, errors);
         ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
@@ -114,6 +98,21 @@ internal static class StartupDryRun
             Dcs = isDcsValid ? dcs : null,
             PgBouncer = poolers,
         };
+    }
+
+    private static IDcsBackend? ReadDcs(LocalConfiguration local, List<ConfigurationException> errors)
+    {
+        if (DcsSections.Find(local.Root) is not var (name, _))
+        {
+            return null;
+        }
+
+        return ReadCollectingErrors(
+            local.Root,
+            root =>
+                DcsFactory.Create(name, root[name] as JsonObject ?? [], local.Scope, local.Namespace, local.Name.Value),
+            errors
+        );
     }
 
     private static IEnumerable<string> CheckFloatingIps(JsonObject root, List<ConfigurationException> errors) =>
