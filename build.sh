@@ -135,6 +135,7 @@ find_missing_packages() {
     'demo '*) need_linker && need_cluster ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
+    'bench clients '*) need iputils-arping arping ;;&
     'test --all '* | 'e2e '*) need_container_tools && need_deployment_tools && need prometheus promtool ;;&
     'test --all '* | 'e2e '*) need_browser ;;&
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&

@@ -74,9 +74,25 @@ internal static class BuildCommandLine
         {
             Description = "Kill the primary while a client writes, verify the acknowledged rows, and exit.",
         };
+        var switchover = new Option<bool>("--switchover")
+        {
+            Description = "Switch over while pgbench runs through PgBouncer, print what it noticed, and exit.",
+        };
         var dcs = CreateDcsOption();
-        return CreateVerb("demo", "Run three nodes with a DCS and HAProxy on this machine until Ctrl-C.", failover, dcs)
-            .WithAction(result => programs.DemoAsync(result.GetValue(failover), result.GetRequiredValue(dcs)));
+        Option<bool>[] modes = [failover, switchover];
+        return CreateVerb(
+                "demo",
+                "Run three nodes with a DCS and HAProxy on this machine until Ctrl-C.",
+                failover,
+                switchover,
+                dcs
+            )
+            .WithAction(result =>
+                programs.DemoAsync(
+                    modes.Where(mode => result.GetValue(mode)).Select(mode => mode.Name),
+                    result.GetRequiredValue(dcs)
+                )
+            );
     }
 
     private static Command CreateEndToEndVerb(SuiteVerbs suites)
@@ -234,7 +250,20 @@ internal static class BuildCommandLine
             """
         );
         failover.WithAction(result => programs.BenchAsync(["failover", .. GetValues(result, "arguments")]));
+        var clients = CreateVerbWithArguments(
+            "clients",
+            """
+            Compare what clients of PgBouncer, HAProxy and a floating IP notice of a switchover with Patroni.
+              --ours       omit Patroni
+              --rounds N   switch over N times on each path, instead of 10 (50 for HaAgent with PgBouncer)
+              --dcs NAME   use etcd (default) or consul
+              --only TEXT  measure only the paths whose name contains TEXT
+              --bin DIR    measure the programs in DIR instead of artifacts/publish
+            """
+        );
+        clients.WithAction(result => programs.BenchAsync(["clients", .. GetValues(result, "arguments")]));
         var bench = CreateVerb("bench", "Run a benchmark.");
+        bench.Add(clients);
         bench.Add(failover);
         bench.Add(footprint);
         return bench;

@@ -1,22 +1,25 @@
 using System.Globalization;
+using HaAgent.Bench.Clients;
 using HaAgent.Bench.Failover;
 using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Bench;
 
 /// <summary>The command-line options of <c>./build.sh bench</c>.</summary>
-/// <param name="Benchmark"><see cref="Failover"/> or <see cref="Footprint"/>.</param>
+/// <param name="Benchmark"><see cref="Clients"/>, <see cref="Failover"/> or <see cref="Footprint"/>.</param>
 internal sealed record BenchmarkOptions(string Benchmark)
 {
+    public const string Clients = "clients";
     public const string Failover = "failover";
     public const string Footprint = "footprint";
 
     public const string Usage = """
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
+               ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
           --ours       Measure only HaAgent, without Patroni.
-          --rounds N   Measure each case N times (default 5).
-          --only TEXT  Measure only the cases whose name contains TEXT: switchover, crash, hung, "lost host", ...
+          --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
+          --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
           --minutes N  Measure idle resource usage for N minutes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
           --dcs LIST   Use etcd (default) or consul. The failover benchmark also accepts etcd,consul.
@@ -30,8 +33,10 @@ internal sealed record BenchmarkOptions(string Benchmark)
     /// <summary>How long the footprint benchmark measures the idle clusters.</summary>
     public TimeSpan IdleTime { get; private init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>How often the failover benchmark measures each case.</summary>
-    public int Rounds { get; private init; } = 5;
+    /// <summary>How often each case is measured, or null for the default of the benchmark.</summary>
+    public int? Rounds { get; private init; }
+
+    public IReadOnlyList<ClientPath> Paths { get; private init; } = ClientPath.All;
 
     public IReadOnlyList<FailoverCase> Cases { get; private init; } = FailoverCase.All;
 
@@ -41,12 +46,14 @@ internal sealed record BenchmarkOptions(string Benchmark)
     /// <summary>The directory with another build of HaAgent to compare with, or null.</summary>
     public string? BaselineDirectory { get; private init; }
 
-    /// <summary>Each agent is measured with each of these. The footprint benchmark has exactly one.</summary>
+    /// <summary>Each agent is measured with each of these. Only the failover benchmark can have several.</summary>
     public IReadOnlyList<TestDcsKind> DcsKinds { get; private init; } = [TestDcsKind.Etcd];
 
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
-        arguments is [Failover or Footprint, .. var rest] ? new BenchmarkOptions(arguments[0]).With(rest) : null;
+        arguments is [Clients or Failover or Footprint, .. var rest]
+            ? new BenchmarkOptions(arguments[0]).With(rest)
+            : null;
 
     private BenchmarkOptions? With(ReadOnlySpan<string> arguments) =>
         arguments switch
@@ -59,7 +66,7 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     IdleTime = TimeSpan.FromMinutes(minutes),
                 }
             ).With(rest),
-            ["--rounds", var text, .. var rest] when Benchmark == Failover && ParseCount(text) is { } rounds => (
+            ["--rounds", var text, .. var rest] when Benchmark != Footprint && ParseCount(text) is { } rounds => (
                 this with
                 {
                     Rounds = rounds,
@@ -69,6 +76,12 @@ internal sealed record BenchmarkOptions(string Benchmark)
                 this with
                 {
                     Cases = cases,
+                }
+            ).With(rest),
+            ["--only", var text, .. var rest] when Benchmark == Clients && FindPaths(text) is [_, ..] paths => (
+                this with
+                {
+                    Paths = paths,
                 }
             ).With(rest),
             ["--bin", var directory, .. var rest] when HasExecutables(directory) => (
@@ -104,6 +117,9 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     private static FailoverCase[] FindCases(string text) =>
         [.. FailoverCase.All.Where(c => c.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];
+
+    private static ClientPath[] FindPaths(string text) =>
+        [.. ClientPath.All.Where(path => path.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];
 
     private static bool HasExecutables(string directory) =>
         File.Exists(Path.Combine(directory, "haagent")) && File.Exists(Path.Combine(directory, "haagentctl"));

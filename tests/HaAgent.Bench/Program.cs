@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Bench;
 using HaAgent.Bench.Agents;
+using HaAgent.Bench.Clients;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Footprint;
 using HaAgent.Testing;
@@ -28,15 +29,25 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var baseline = options.BaselineDirectory is { } other ? await MeasuredAgent.FindBaselineAsync(other) : null;
     var products = new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>();
     MeasuredAgent[] agents = [.. options.DcsKinds.SelectMany(_ => products, (dcs, agent) => agent with { Dcs = dcs })];
-    var report =
-        options.Benchmark == BenchmarkOptions.Footprint
-            ? await FootprintBenchmark.RunAsync(
+    var report = await (
+        options.Benchmark switch
+        {
+            BenchmarkOptions.Footprint => FootprintBenchmark.RunAsync(
                 agents[0],
                 agents.ElementAtOrDefault(1),
                 options.IdleTime,
                 cancellationToken
-            )
-            : await new FailoverBenchmark(agents, options.Rounds, cancellationToken).RunAsync(options.Cases);
+            ),
+            BenchmarkOptions.Clients => new ClientBenchmark(agents, options.Rounds, cancellationToken).RunAsync(
+                options.Paths
+            ),
+            _ => new FailoverBenchmark(
+                agents,
+                options.Rounds ?? FailoverBenchmark.DefaultRounds,
+                cancellationToken
+            ).RunAsync(options.Cases),
+        }
+    );
     Console.WriteLine($"\n{report.ToPlainText()}");
 
     var file = Path.Combine(

@@ -3,10 +3,12 @@ using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
-// Runs a three-node cluster on this machine, either to explore it or to demonstrate a failover. The exit code is 1 if
-// the failover loses rows or times out.
-var runsFailover = args.Contains("--failover");
-TestDcsKind? selectedDcs = args.Where(argument => argument != "--failover").ToArray() switch
+// Runs a three-node cluster on this machine, to explore it or to demonstrate a failover or switchovers. The exit code
+// is 1 if the failover loses rows, if a transaction fails in a switchover, or after a timeout.
+const string Failover = "--failover";
+const string Switchover = "--switchover";
+var mode = args.FirstOrDefault(argument => argument is Failover or Switchover);
+TestDcsKind? selectedDcs = args.Where(argument => argument != mode).ToArray() switch
 {
     [] => TestDcsKind.Etcd,
     ["--dcs", var name] => TestDcs.Parse(name),
@@ -14,22 +16,41 @@ TestDcsKind? selectedDcs = args.Where(argument => argument != "--failover").ToAr
 };
 if (selectedDcs is not { } dcs)
 {
-    Console.Error.WriteLine("Usage: demo [--failover] [--dcs etcd|consul]");
+    Console.Error.WriteLine("Usage: demo [--failover | --switchover] [--dcs etcd|consul]");
     return 2;
 }
 
 return await ConsoleRunner.RunAsync(async cancellationToken =>
 {
-    Console.WriteLine($"Starting {dcs.GetName()}, three agents with PostgreSQL, and HAProxy ...");
+    var servers = mode == Switchover ? "PostgreSQL and PgBouncer" : "PostgreSQL";
+    Console.WriteLine($"Starting {dcs.GetName()}, three agents with {servers}, and HAProxy ...");
     var started = TimeProvider.System.GetTimestamp();
-    await using var cluster = await TestCluster.StartAsync(DemoCluster.CreateOptions(dcs), cancellationToken);
+    var options = DemoCluster.CreateOptions(dcs);
+    if (mode == Switchover)
+    {
+        // The fast profile would limit a pause of the poolers to under four seconds, which a busy machine can exceed.
+        options.DcsOverrides.Remove("haagent");
+    }
+
+    await using var cluster = await TestCluster.PrepareAsync(options);
+    await using var switchover = mode == Switchover ? await SwitchoverDemo.PrepareAsync(cluster) : null;
+    try
+    {
+        await cluster.StartAgentsAsync(cancellationToken);
+    }
+    catch (TimeoutException e)
+    {
+        throw new TimeoutException($"{e.Message}\n{cluster.FormatLogs()}", e);
+    }
+
     Console.WriteLine(
         $"The cluster was bootstrapped in {TimeProvider.System.GetElapsedTime(started).TotalSeconds:0.0} s.\n"
     );
     await DemoCluster.PrintUsageAsync(cluster);
-    if (runsFailover)
+    if (mode is not null)
     {
-        return await new FailoverDemo(cluster).RunAsync(cancellationToken) ? 0 : 1;
+        var run = switchover?.RunAsync(cancellationToken) ?? new FailoverDemo(cluster).RunAsync(cancellationToken);
+        return await run ? 0 : 1;
     }
 
     Console.WriteLine("Press Ctrl-C to stop the cluster and all of its processes.");

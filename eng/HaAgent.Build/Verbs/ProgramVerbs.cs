@@ -14,9 +14,9 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
     /// </summary>
     private const int NativeSimulationThreshold = 1000;
 
-    public async Task<int> DemoAsync(bool failover, string dcs)
+    public async Task<int> DemoAsync(IEnumerable<string> flags, string dcs)
     {
-        string[] arguments = failover ? ["--dcs", dcs, "--failover"] : ["--dcs", dcs];
+        string[] arguments = ["--dcs", dcs, .. flags];
         await DownloadConsulIfNamedAsync(arguments);
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         return await BuildAndRunAsync("HaAgent.Demo", arguments);

@@ -16,6 +16,8 @@ internal sealed class FailoverBenchmark(
     CancellationToken cancellationToken
 )
 {
+    public const int DefaultRounds = 5;
+
     private readonly List<(Trial Trial, OutageResult Result)> _results = [];
 
     public async Task<BenchmarkReport> RunAsync(IReadOnlyList<FailoverCase> cases)

@@ -20,6 +20,8 @@ public static class InstalledPrograms
 
     public static string HaProxy => Find("haproxy", package: "haproxy");
 
+    public static string Arping => Find("arping", package: "iputils-arping");
+
     public static string Ip => Find("ip", package: "iproute2");
 
     public static string Keepalived => Find("keepalived", package: "keepalived");

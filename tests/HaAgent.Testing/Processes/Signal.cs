@@ -8,6 +8,7 @@ public enum Signal
     Quit = 3,
     Kill = 9,
     User2 = 12,
+    Alarm = 14,
     Terminate = 15,
     Continue = 18,
     Stop = 19,
