@@ -77,11 +77,13 @@ public class FollowLeaderTests : PoolerTestBase
         );
         await Cluster.WaitForTtlAsync(8, LongTimeout);
         await using var transaction = await BeginLongTransactionAsync(pooler);
+        await using var query = new NpgsqlCommand("SELECT pg_backend_pid()", transaction);
+        var backend = (int)(await query.ExecuteScalarAsync())!;
+
+        // As on a lost host, the pooler's connection is neither closed nor answered.
+        LinuxProcesses.Send(backend, Signal.Stop);
         await leader.KillAgentAndGuardAsync();
-        foreach (var process in leader.GetPostgresProcesses())
-        {
-            LinuxProcesses.Send(process.Pid, Signal.Stop);
-        }
+        LinuxProcesses.KillAll(() => [.. leader.GetPostgresProcesses().Where(process => process.Pid != backend)]);
 
         var commit = ExecuteAsync(transaction, "COMMIT");
 
