@@ -219,6 +219,8 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         {
             PostgresException rejection => rejection.MessageText,
             TimeoutException or OperationCanceledException => "timed out",
+            _ when address.Host.StartsWith('/') && !Path.Exists(address.ToString()) =>
+                "the socket does not exist, or this user cannot access it",
             _ => cause.Message,
         };
         reason = PrintableText.Excerpt(reason.TrimEnd('.'), maxLength: 300);
