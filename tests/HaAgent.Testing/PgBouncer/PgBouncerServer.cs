@@ -146,12 +146,17 @@ public sealed class PgBouncerServer : IAsyncDisposable
             await GetDatabaseAsync() == (node.Configuration.PostgresPort, false)
         );
 
-    /// <summary>Returns the time from the last <c>PAUSE</c> to the next <c>RESUME</c> in PgBouncer's log.</summary>
+    /// <summary>Returns the time from the last <c>PAUSE</c> to the next <c>RESUME</c> in the log, or zero.</summary>
     public TimeSpan GetLastPauseDuration()
     {
         const string Format = "yyyy-MM-dd HH:mm:ss.fff";
         var lines = File.ReadAllLines(Process.Spec.LogFile);
         var pause = Array.FindLastIndex(lines, line => line.Contains(" LOG PAUSE ", StringComparison.Ordinal));
+        if (pause < 0)
+        {
+            return TimeSpan.Zero;
+        }
+
         var resume = Array.FindIndex(lines, pause, line => line.Contains(" LOG RESUME ", StringComparison.Ordinal));
         return GetTime(lines[resume]) - GetTime(lines[pause]);
 
