@@ -60,6 +60,7 @@ need_cluster() {
 
 need_test_tools() {
   need dnsmasq-base dnsmasq
+  need faketime faketime
   need iproute2 ip
   need mount mount
   need openssl openssl

@@ -64,6 +64,7 @@ nav:
       - Routine operations: operations.md
       - Explain decisions: why.md
       - Troubleshooting: troubleshooting.md
+      - Check the cluster with doctor: doctor.md
       - Monitoring: monitoring.md
       - Events and webhooks: events.md
       - Web page: web.md

@@ -28,7 +28,7 @@ internal static class CtlProgram
         catch (UsageException usageError)
         {
             await terminal.Error.WriteAsync(UsageText.FormatError(host.ProgramName, usageError));
-            return UsageError;
+            return usageError.Command?.UsageExitCode ?? UsageError;
         }
         catch (Exception exception) when (exception is CtlException or ConfigurationException)
         {
@@ -86,7 +86,7 @@ internal static class CtlProgram
         );
         using var context = new CtlContext(host, options) { Reason = ReadReason(args) };
         await command.RunAsync(args, context, cancellationToken);
-        return Success;
+        return context.ExitCode;
     }
 
     private static string? ReadReason(ParsedArguments args) =>

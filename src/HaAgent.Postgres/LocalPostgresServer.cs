@@ -9,6 +9,7 @@ using HaAgent.Postgres.Bootstrapping;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
+using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Lifecycle;
 using HaAgent.Postgres.Processes;
@@ -116,6 +117,9 @@ public sealed class LocalPostgresServer : IPostgresServer
         add => _context.Readings.Changed += value;
         remove => _context.Readings.Changed -= value;
     }
+
+    /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
+    public PostgresDoctor Doctor => new(_context);
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;

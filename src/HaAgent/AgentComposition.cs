@@ -7,6 +7,7 @@ using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Core.Threading;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Doctor;
 using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Logging;
@@ -77,6 +78,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly RestService _rest;
     private readonly WebService _web;
     private readonly HaProxyRouter _haProxy;
+    private readonly NodeDoctor _doctor;
     private readonly StatusCache _publishedStatus = new();
     private readonly RequestQueue _requestQueue = new(Clock);
 
@@ -153,6 +155,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _poolers = new PgBouncerService(
             new(_dcs, _publishedStatus, Clock, log.CreateLogger(PgBouncerLog.Category)) { Progress = _events.Routing }
         );
+        _doctor = new NodeDoctor(options, new(_postgres, _dcs, _peers, _guard, _settings, log), Clock);
         _rest = CreateRestService();
         _web = new WebService(new(_identity, _dcs, _publishedStatus, _settings, Clock), _rest.Started, log);
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
@@ -262,6 +265,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
         _poolers.Apply(reloaded.PgBouncer);
+        _doctor.ApplyOptions(reloaded);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         _web.Apply(reloaded.Web, reloaded.Ctl, reloaded.Dcs);
         _haProxy.Apply(reloaded.HaProxy, reloaded.Rest);
@@ -395,6 +399,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             LogRecordsLost = () => _log.RecordsLost,
             DcsRoundTrips = () => _dcs.RoundTrips,
             Catalog = () => _postgres.Catalog,
+            Doctor = _doctor,
             ReleaseMemory = ProcessResources.ReleaseMemory,
         };
         return new RestService(dependencies, _options.Rest, _settings.SetApiUrl);

@@ -59,6 +59,9 @@ internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Argu
     public string[] Details { get; init; } = [];
 
     public CommandExample[] Examples { get; init; } = [];
+
+    /// <summary>The exit code for an invalid command line, if code 2 has another meaning for this command.</summary>
+    public int? UsageExitCode { get; init; }
 }
 
 /// <summary>An example in a command's help.</summary>

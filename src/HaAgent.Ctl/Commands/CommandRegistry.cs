@@ -8,6 +8,7 @@ internal static class CommandRegistry
         new AcknowledgeSlotCommand(),
         new CompletionCommand(),
         new DemoteClusterCommand(),
+        new DoctorCommand(),
         new DsnCommand(),
         new EditConfigCommand(),
         new EventsCommand(),

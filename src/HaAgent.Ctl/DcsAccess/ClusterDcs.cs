@@ -14,6 +14,9 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncD
     /// <summary>The timeout of each request. It is long enough to outlast a leader election in the DCS.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
+    /// <inheritdoc cref="IOperatorDcs.Name"/>
+    public string Name => dcs.Name;
+
     private Instant Deadline => Instant.Now(clock) + RequestTimeout;
 
     /// <summary>
@@ -35,6 +38,9 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncD
         DcsVersion? expected,
         CancellationToken cancellationToken
     ) => dcs.WriteAsync(record, value, expected, Deadline, cancellationToken);
+
+    /// <inheritdoc cref="IOperatorDcs.SurveyAsync"/>
+    public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) => dcs.SurveyAsync(cancellationToken);
 
     /// <summary>Deletes all keys of the cluster.</summary>
     public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken) =>

@@ -51,6 +51,9 @@ internal sealed class CtlContext : IDisposable
     public InterruptHandler Interrupts { get; }
     public IQueryRunner Sql { get; }
 
+    /// <summary>The exit code of the program if the command returns without an exception.</summary>
+    public int ExitCode { get; set; }
+
     /// <summary>
     /// The local configuration of <c>haagentctl</c>. It is loaded on first use, because some commands need no
     /// configuration.

@@ -2,6 +2,7 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Doctor;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
@@ -15,11 +16,13 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
 {
     private readonly ConsulConnection _connection;
     private readonly ConsulKeyStore _keys;
+    private readonly TimeProvider _clock;
 
     public ConsulOperatorDcs(ConsulOptions options, TimeProvider clock)
     {
         _connection = new ConsulConnection(options, CacheTiming.Default, clock, NullLogger.Instance);
         _keys = new ConsulKeyStore(_connection);
+        _clock = clock;
     }
 
     public string Name => ConsulBackend.ProductName;
@@ -38,6 +41,9 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
         Instant deadline,
         CancellationToken cancellationToken
     ) => _keys.WriteAsync(DcsKeys.GetName(record), value, expected, new(deadline, cancellationToken));
+
+    public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        new ConsulSurveyor(_connection.Client, _clock, cancellationToken).RunAsync();
 
     public async Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken)
     {

@@ -26,31 +26,9 @@ public static class EtcdHandshakeCheck
         CancellationToken cancellationToken
     )
     {
-        var endpoints = await FindEndpointsAsync(options, clock, cancellationToken);
+        var endpoints = await ConfiguredEndpoints.FindAsync(options, clock, cancellationToken);
         var errors = await Task.WhenAll(endpoints.Select(url => CheckAsync(url, options, clock, cancellationToken)));
         return [.. errors.OfType<ConfigurationException>()];
-    }
-
-    private static async Task<ImmutableArray<Uri>> FindEndpointsAsync(
-        EtcdOptions options,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
-    {
-        if (options.Endpoints[0].Scheme != EtcdOptions.SrvScheme)
-        {
-            return options.Endpoints;
-        }
-
-        try
-        {
-            var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);
-            return await discovery.FindAsync(cancellationToken).WaitAsync(Timeout, clock, cancellationToken);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return [];
-        }
     }
 
     private static async Task<ConfigurationException?> CheckAsync(

@@ -3,6 +3,7 @@ using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -29,6 +30,9 @@ internal sealed class EtcdOperatorDcs(EtcdOptions options, TimeProvider clock) :
         Instant deadline,
         CancellationToken cancellationToken
     ) => _client.WriteAsync(record, value, expected, deadline, cancellationToken);
+
+    public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        new EtcdSurveyor(options, clock, cancellationToken).RunAsync();
 
     public Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken) =>
         _client.DeleteClusterAsync(deadline, cancellationToken);

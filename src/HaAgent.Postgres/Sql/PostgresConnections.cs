@@ -136,6 +136,20 @@ internal sealed class PostgresConnections(
         );
     }
 
+    /// <summary>Returns the source for a physical replication connection to another server.</summary>
+    public SessionSource CreateReplicationSource(UpstreamAddress upstream) =>
+        new(() =>
+        {
+            var user = configuration().Local.Replication;
+            var builder = CreateBuilder(upstream.Host, upstream.Port, user, database: "replication");
+            builder.ApplicationName = ApplicationName;
+            builder["Replication Mode"] = "Physical";
+            return Build(builder, user);
+        })
+        {
+            IsWalSender = true,
+        };
+
     /// <summary>
     /// Returns a Unix socket if one is requested and available, otherwise a TCP address. Prefers <c>localhost</c> if
     /// the server listens on the loopback address.

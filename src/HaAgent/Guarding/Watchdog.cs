@@ -70,10 +70,10 @@ internal sealed class Watchdog : IDisposable
     /// The reason why this node must not be the leader, if <c>watchdog.mode</c> is <c>required</c> and the device is
     /// unusable; otherwise null.
     /// </summary>
-    public string? Problem =>
-        _options is { Mode: WatchdogMode.Required } options && _device is null
-            ? _failure ?? WatchdogDevice.FindAccessError(options.Device)
-            : null;
+    public string? Problem => _options.Mode == WatchdogMode.Required ? DeviceError : null;
+
+    /// <summary>Why the device is unusable, whatever <c>watchdog.mode</c> is; null if it is usable.</summary>
+    public string? DeviceError => _device is null ? _failure ?? WatchdogDevice.FindAccessError(_options.Device) : null;
 
     public void Start() => _thread.Start();
 

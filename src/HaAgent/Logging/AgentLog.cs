@@ -46,6 +46,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     /// <summary>The number of records that could not be written since the agent started.</summary>
     public long RecordsLost => _lost.Count;
 
+    public RecentLogRecords Recent { get; } = new();
+
     public ILogger CreateLogger(string categoryName)
     {
         lock (_lock)
@@ -136,6 +138,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
 
     private void Enqueue(LogEvent record)
     {
+        Recent.Add(record);
+
         // Retry if a reload has replaced the pipeline in the meantime.
         LogPipeline pipeline;
         do

@@ -46,6 +46,9 @@ internal sealed record RestDependencies
     /// </summary>
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
 
+    /// <summary>The source of the responses to <c>haagentctl doctor</c>. If it is null, they have status 503.</summary>
+    public IDoctorSource? Doctor { get; init; }
+
     /// <summary>
     /// How long a client may keep the HTTP server waiting. Must exceed one second, because Kestrel checks timeouts once
     /// per second.
@@ -246,6 +249,7 @@ internal sealed class RestApi : IAsyncDisposable
         {
             Events = dependencies.Events is { } recorder ? new EventEndpoints(recorder) : null,
             Wal = new WalEndpoint(dcs, dependencies.Postgres),
+            Doctor = new DoctorEndpoints(dependencies.Doctor, statusCache, _tls, clock, cancellationToken),
         };
 
         async Task<ClusterState?> ReadDcsAsync()

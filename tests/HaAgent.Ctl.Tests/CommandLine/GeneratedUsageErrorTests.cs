@@ -27,7 +27,9 @@ public class GeneratedUsageErrorTests
         var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync(
             commandLine.Split(" ", StringSplitOptions.RemoveEmptyEntries)
         );
-        Assert.Equal((2, ""), (result.ExitCode, result.Out));
+        // In a Nagios plugin, code 2 means a critical finding.
+        var exitCode = commandLine.StartsWith("doctor ", Ordinal) ? 3 : 2;
+        Assert.Equal((exitCode, ""), (result.ExitCode, result.Out));
         Assert.StartsWith("Usage: haagentctl ", result.Error, Ordinal);
         Assert.EndsWith($" --help' for help.\n\nError: {message}\n", result.Error, Ordinal);
     }

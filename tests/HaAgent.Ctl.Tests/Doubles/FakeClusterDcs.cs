@@ -33,6 +33,9 @@ internal sealed class FakeClusterDcs : IOperatorDcs
 
     public WriteOutcome DeleteOutcome { get; set; } = WriteOutcome.Written;
 
+    public DcsSurvey Survey { get; set; } =
+        new(DcsAvailability.Available, [.. "abc".Select(name => new DcsServerState($"{name}:2379", true, "3.6.5"))]);
+
     public bool IsEmpty => _keys.Count == 0;
 
     /// <summary>Called before each conditional write, to simulate a concurrent change.</summary>
@@ -95,6 +98,8 @@ internal sealed class FakeClusterDcs : IOperatorDcs
 
         return Task.FromResult(DeleteOutcome);
     }
+
+    public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) => Task.FromResult(Survey);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 

@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Dcs.Tests.Consul;
 

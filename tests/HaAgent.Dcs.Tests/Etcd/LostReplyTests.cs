@@ -8,6 +8,7 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging.Abstractions;
 

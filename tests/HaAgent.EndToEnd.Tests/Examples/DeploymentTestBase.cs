@@ -210,6 +210,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// </summary>
     protected async Task StopClientsAndAssertSafetyAsync()
     {
+        await WaitUntilDoctorFindsNothingAsync();
         await WaitUntilReplicatedAsync();
         await Application.StopAsync();
         await _witness!.StopAsync();
@@ -227,6 +228,16 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
             await WaitForRowsAsync(server, connectionString, required);
         }
     }
+
+    /// <summary>The only true finding in a deployment is that Debian's etcd and Consul have advisories.</summary>
+    private Task<TimeSpan> WaitUntilDoctorFindsNothingAsync() =>
+        Eventually.HoldsAsync("haagentctl doctor finds nothing", Timeout, async () =>
+        {
+            var json = await Servers.First().RunAsync("haagentctl doctor --format json --skip dcs_version || true");
+            var problems = DoctorResult.Parse(exitCode: 0, json).Problems;
+            TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', problems));
+            return problems.Count == 0;
+        });
 
     private void RecordWriteGap(string fault, long since) =>
         TestArtifacts.RecordMeasurement(

@@ -52,6 +52,7 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
             "changed"
         );
         await RunCtlAsync(Product.HaAgent, ["list"], $"is not in force, because member {primary.Name}");
+        await RunDoctorBesidePatroniAsync(patroni: primary, replica);
 
         // The writer would fail if Patroni carried out the dry run.
         await RunCtlAsync(Product.HaAgent, ["why"], $"If {primary.Name} failed now, {replica.Name} would be promoted");
@@ -106,5 +107,18 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         {
             LinuxProcesses.Send(process.Pid, Signal.Stop);
         }
+    }
+
+    private async Task RunDoctorBesidePatroniAsync(TestNode patroni, TestNode haAgent)
+    {
+        var findings = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Findings;
+
+        Assert.Contains(
+            $"ok members {patroni.Name}: the agent responds, and PostgreSQL runs as",
+            string.Join('\n', findings),
+            StringComparison.Ordinal
+        );
+        Assert.Contains($"unknown disk_space {patroni.Name}: not checked: the member runs Patroni", findings);
+        Assert.Contains($"ok reachability {haAgent.Name}: the REST API of each other member responds", findings);
     }
 }

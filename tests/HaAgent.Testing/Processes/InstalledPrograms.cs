@@ -18,6 +18,8 @@ public static class InstalledPrograms
 
     public static string EtcdCtl => Find("etcdctl", package: "etcd-client");
 
+    public static string FakeTime => Find("faketime", package: "faketime");
+
     public static string HaProxy => Find("haproxy", package: "haproxy");
 
     public static string Arping => Find("arping", package: "iputils-arping");

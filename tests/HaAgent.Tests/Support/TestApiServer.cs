@@ -5,6 +5,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Core.Status;
 using HaAgent.Rest;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Testing;
 using Microsoft.Extensions.Logging;
@@ -66,7 +67,8 @@ internal sealed class TestApiServer : IAsyncDisposable
         int logRecordsLost = 0,
         TimeProvider? clock = null,
         TimeSpan? clientTimeout = null,
-        IParameterCatalog? catalog = null
+        IParameterCatalog? catalog = null,
+        IDoctorSource? doctor = null
     )
     {
         var publishedStatus = new StatusCache();
@@ -89,6 +91,7 @@ internal sealed class TestApiServer : IAsyncDisposable
             LogRecordsLost = () => logRecordsLost,
             ClientTimeout = clientTimeout ?? HttpListener.DefaultClientTimeout,
             Catalog = () => catalog,
+            Doctor = doctor,
         };
         var api = await RestApi.StartAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
         return new TestApiServer(api, publishedStatus, dcs, postgres, requestQueue);

@@ -120,7 +120,7 @@ public static partial class SecretMask
         path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
         && !DynamicSchema.IsParameterSection(section);
 
-    private static bool IsSecretKey(string key) =>
+    internal static bool IsSecretKey(string key) =>
         SecretKey().IsMatch(key) && !key.Equals("password_encryption", StringComparison.OrdinalIgnoreCase);
 
     private static string? RestoreSection(JsonObject submitted, JsonObject? stored, ImmutableArray<string> sectionPath)

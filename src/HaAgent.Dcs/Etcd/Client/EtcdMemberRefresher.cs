@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using Microsoft.Extensions.Logging;
@@ -108,21 +109,25 @@ internal static class EtcdVersions
     /// <summary>
     /// Returns a warning for an affected version; null if the version is unaffected or cannot be parsed.
     /// </summary>
-    public static string? GetWarning(string version)
-    {
-        if (!Version.TryParse(version.Split('-')[0], out var parsed))
-        {
-            return null;
-        }
+    public static string? GetWarning(string version) =>
+        FindAdvisory(version) is { } advisory
+            ? $"etcd {version} {advisory.Defect}. Upgrade to {advisory.FixedIn} or later"
+            : null;
 
-        var fixedIn = parsed switch
+    /// <summary>Returns the most serious known defect of a version; null if there is none.</summary>
+    public static DcsAdvisory? FindAdvisory(string version)
+    {
+        const string EarlyRevocation = "may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247)";
+        return (Version.TryParse(version.Split('-')[0], out var parsed) ? parsed : null) switch
         {
-            _ when parsed < new Version(3, 4, 31) => "3.4.31",
-            { Minor: 5 } when parsed < new Version(3, 5, 13) => "3.5.13",
+            { Major: 3, Minor: 5, Build: <= 2 } => new(
+                "may lose committed writes on a member that is killed under load (etcd-io/etcd#13766)",
+                "3.5.13",
+                IsCritical: true
+            ),
+            { Major: 3, Minor: 5, Build: < 13 } => new(EarlyRevocation, "3.5.13"),
+            { } old when old < new Version(3, 4, 31) => new(EarlyRevocation, "3.4.31"),
             _ => null,
         };
-        return fixedIn is null
-            ? null
-            : $"etcd {version} may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247). Upgrade to {fixedIn} or later";
     }
 }

@@ -96,6 +96,23 @@ internal sealed class AccessRules
         );
 
     /// <summary>
+    /// Returns whether the client may read this member's logs and local settings. An unprotected API allows that only
+    /// from loopback and from the hosts of the members. Call after <see cref="AuthorizeAsync"/>.
+    /// </summary>
+    public async ValueTask<bool> MayReadFilesAsync(RestRequest request, ClusterState? cluster)
+    {
+        if (IsProtected || IsFromLoopback(request))
+        {
+            return true;
+        }
+
+        return !IsForwarded(request)
+            && cluster is not null
+            && request.RemoteAddress is { } address
+            && await _memberAddresses.IsMemberAddressAsync(address, cluster, request.StoppingToken);
+    }
+
+    /// <summary>
     /// Checks that a <c>POST /failsafe</c> request names a known member and, if necessary, comes from that member's
     /// address. Call after <see cref="AuthorizeAsync"/> has allowed the request.
     /// </summary>
@@ -151,10 +168,11 @@ internal sealed class AccessRules
     /// local reverse proxy connects from loopback on behalf of other hosts.
     /// </summary>
     private static bool IsFromLoopback(RestRequest request) =>
-        request.RemoteAddress is { } address
-        && IPAddress.IsLoopback(address)
-        && (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))
-            is null;
+        request.RemoteAddress is { } address && IPAddress.IsLoopback(address) && !IsForwarded(request);
+
+    private static bool IsForwarded(RestRequest request) =>
+        (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))
+            is not null;
 
     private bool RequiresAddressCheck(bool includeMembers) =>
         _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);

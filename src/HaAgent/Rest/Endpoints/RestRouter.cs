@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Doctor;
 using HaAgent.Core.Events;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
@@ -29,6 +30,7 @@ internal sealed class RestRouter(
     public required WalEndpoint Wal { get; init; }
 
     public required EventEndpoints? Events { get; init; }
+    public required DoctorEndpoints Doctor { get; init; }
 
     /// <summary>The access rules in force; null until they are set.</summary>
     public AccessRules? Access => _access;
@@ -71,6 +73,7 @@ internal sealed class RestRouter(
             ("DELETE", "restart" or "switchover") => true,
             ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
             ("POST", "check-promotion" or "check-config") => true,
+            ("POST", DiagnosisReply.Path or SupportFile.Path) => true,
             ("POST", "failsafe" or "wal" or "sigterm" or "citus" or "mpp") => true,
             _ => false,
         };
@@ -88,6 +91,11 @@ internal sealed class RestRouter(
             request.StoppingToken
         );
         var reply = refusal ?? await DispatchActionAsync(request, access, method, endpoint);
+        if (endpoint == DiagnosisReply.Path && reply.Code == 200)
+        {
+            return reply; // The request changes nothing, and a monitoring system repeats it.
+        }
+
         var isTextMessage = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
         var logged = reply.Body[..Math.Min(reply.Body.Length, MaxLoggedBytes)];
         var text = isTextMessage ? System.Text.Encoding.UTF8.GetString(logged.Span).ReplaceLineEndings(" ") : "";
@@ -118,6 +126,8 @@ internal sealed class RestRouter(
             (_, "check-config") => await CheckConfigAsync(request, access.GetConfigAccess(request)),
             (_, "reload") => operators.Reload(request.GetOrigin()),
             (_, "events") when Events is not null => await Events.NoteAsync(request),
+            (_, DiagnosisReply.Path) => await Doctor.DiagnoseAsync(access),
+            (_, SupportFile.Path) => await Doctor.GetSupportFilesAsync(request, access),
             // As in Patroni on Linux, the request is acknowledged but has no effect. Patroni acts on it only on
             // Windows.
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace HaAgent.Dcs.Tests.Support;
+namespace HaAgent.Testing.Dcs;
 
-/// <summary>A TCP proxy that can drop the server's responses, or withhold the client's requests.</summary>
-internal sealed class ResponseDroppingProxy : IAsyncDisposable
+/// <summary>A TCP proxy that can drop or delay the server's responses, or withhold the client's requests.</summary>
+public sealed class ResponseDroppingProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly int _targetPort;
@@ -25,6 +25,9 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
     }
 
     public string Endpoint => $"127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}";
+
+    /// <summary>The latency that the proxy adds to the server's responses.</summary>
+    public TimeSpan ResponseDelay { get; set; }
 
     /// <summary>Starts dropping responses. Requests still reach the server.</summary>
     public void DropResponses() => _dropsResponses = true;
@@ -119,11 +122,13 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
     {
         var buffer = new byte[16 * 1024];
         var isDead = false;
+        var delayed = Task.CompletedTask;
         while (true)
         {
             var read = await from.ReceiveAsync(buffer, SocketFlags.None, _stop.Token);
             if (read == 0)
             {
+                await delayed;
                 to.Shutdown(SocketShutdown.Send);
                 return;
             }
@@ -136,10 +141,21 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
 
             // A connection that has lost bytes stays dead, because the client could not parse the rest of the stream.
             isDead |= isResponse && _dropsResponses;
-            if (!isDead)
+            if (!isDead && isResponse && ResponseDelay > TimeSpan.Zero)
             {
+                delayed = SendLaterAsync(delayed, to, buffer[..read]);
+            }
+            else if (!isDead)
+            {
+                await delayed;
                 await to.SendAsync(buffer.AsMemory(0, read), SocketFlags.None, _stop.Token);
             }
         }
+    }
+
+    private async Task SendLaterAsync(Task previous, Socket to, byte[] bytes)
+    {
+        await Task.WhenAll(previous, Task.Delay(ResponseDelay, _stop.Token));
+        await to.SendAsync(bytes, SocketFlags.None, _stop.Token);
     }
 }

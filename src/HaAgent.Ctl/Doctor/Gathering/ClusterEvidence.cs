@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Doctor;
+using HaAgent.Core.Formats;
+using HaAgent.Dcs.Contracts;
+
+namespace HaAgent.Ctl.Doctor.Gathering;
+
+/// <summary>Everything that the checks of <c>haagentctl doctor</c> evaluate.</summary>
+/// <param name="Cluster">The keys of the cluster; null if they could not be read.</param>
+/// <param name="ClusterError">Why the keys could not be read; otherwise null.</param>
+/// <param name="HasLeaderChanged">Whether the leader key changed while the members were queried.</param>
+internal sealed record ClusterEvidence(
+    DateTimeOffset Now,
+    string DcsName,
+    DcsSurvey Dcs,
+    ClusterState? Cluster,
+    string? ClusterError,
+    ImmutableArray<MemberEvidence> Members,
+    bool HasLeaderChanged
+);
+
+/// <summary>The responses of one member.</summary>
+/// <param name="Status">The response to <c>GET /patroni</c>; null if there is none.</param>
+internal sealed record MemberEvidence(Member Record, JsonObject? Status)
+{
+    /// <summary>The response to <c>POST /diagnose</c>; null if there is none.</summary>
+    public DiagnosisReply? Diagnosis { get; init; }
+
+    /// <summary>Why <see cref="Diagnosis"/> is null, and what to do about it.</summary>
+    public (string Reason, string Advice) Gap { get; init; } = ("", "");
+
+    /// <summary>How far the member's clock is ahead of the local one; null without a diagnosis.</summary>
+    public OffsetRange? ClockOffset { get; init; }
+
+    public string Name => Record.Name.Value;
+
+    public string? Role => GetText("role");
+
+    public bool RunsHaAgent => Status?["haagent"] is not null;
+
+    public bool IsPrimary => Role is "primary" or "master" && GetText("state") == "running";
+
+    public bool IsStreamingOwnerOf(string slot) =>
+        Record.Name.ToSlotName() == slot && GetText("replication_state") == "streaming";
+
+    /// <summary>Returns a value of <see cref="Status"/> as text; null if it is missing.</summary>
+    public string? GetText(params string[] path) =>
+        ValueParsers.GetText(path.Aggregate((JsonNode?)Status, (node, key) => (node as JsonObject)?[key]));
+}
+
+/// <summary>The bounds of a clock offset. They differ by the network's part of the round trip.</summary>
+internal sealed record OffsetRange(TimeSpan Min, TimeSpan Max);

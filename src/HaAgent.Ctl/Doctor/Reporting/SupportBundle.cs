@@ -1,0 +1,253 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Doctor;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Settings;
+
+namespace HaAgent.Ctl.Doctor.Reporting;
+
+/// <summary>Builds the archive of <c>haagentctl doctor --bundle</c>.</summary>
+/// <remarks>
+/// Each agent redacts its own files, because only it knows its secrets. This class redacts everything else with the
+/// secrets of the dynamic configuration and of its own.
+/// </remarks>
+internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence evidence)
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>The documents that are requested from each member. Patroni has only the first two.</summary>
+    private static readonly (string Path, string File)[] Documents =
+    [
+        ("metrics", "metrics.txt"),
+        ("history", "history.json"),
+        ("why", "why.json"),
+        ("events", "events.json"),
+    ];
+
+    private readonly SecretRedactor _redactor = new();
+    private readonly Dictionary<string, string> _files = [];
+    private readonly List<string> _missing = [];
+
+    /// <summary>What the bundle lacks, and why.</summary>
+    public IReadOnlyList<string> Missing => _missing;
+
+    public async Task CollectAsync(CtlSettings settings, DoctorReport report)
+    {
+        _redactor.RememberEnvironment(settings.Environment);
+        _files["haagentctl.yml"] = Yaml11Writer.WriteBlock(_redactor.MaskConfiguration(settings.Configuration));
+        _files["version.txt"] = $"haagentctl {ProductVersion.Current}\n{IsoTime.Format(evidence.Now)}\n";
+        AddDcs();
+        _files["doctor.txt"] = _redactor.RedactText(report.ToText(useColor: false));
+        AddJson("doctor.json", report.ToJson());
+        var responses = await Task.WhenAll(evidence.Members.Select(DownloadAsync));
+        foreach (var (index, member) in evidence.Members.Index())
+        {
+            // The number keeps the directories of members apart whose names differ only in special characters.
+            AddMember($"members/{index + 1}-{ToFileName(member.Name)}", member, responses[index]);
+        }
+
+        _files["missing.txt"] = _redactor.RedactText(string.Concat(_missing.Select(line => line + "\n")));
+    }
+
+    /// <summary>Writes a new <c>.tar.gz</c> file that only its owner can read.</summary>
+    /// <exception cref="CtlException">The file exists or cannot be written.</exception>
+    public void Write(string path)
+    {
+        try
+        {
+            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = OwnerOnly;
+            }
+
+            using var file = new FileStream(path, options);
+            using var gzip = new GZipStream(file, CompressionLevel.Optimal);
+            using var tar = new TarWriter(gzip);
+            foreach (var (name, text) in _files)
+            {
+                using var content = new MemoryStream(Encoding.UTF8.GetBytes(text));
+                tar.WriteEntry(
+                    new PaxTarEntry(TarEntryType.RegularFile, $"haagent-bundle/{name}")
+                    {
+                        DataStream = content,
+                        Mode = OwnerOnly,
+                    }
+                );
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CtlException($"Cannot write the bundle: {e.Message} Choose another file with --output.");
+        }
+    }
+
+    /// <summary>Replaces the characters with which a name from the DCS or a member could leave its directory.</summary>
+    public static string ToFileName(string name) =>
+        string.Concat(name.Take(100).Select(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' ? c : '_'))
+            .TrimStart('.');
+
+    private void AddDcs()
+    {
+        if (evidence.Cluster is not { } cluster)
+        {
+            _missing.Add($"the keys in the DCS: {evidence.ClusterError}");
+            return;
+        }
+
+        if (cluster.Config is { } config)
+        {
+            _files["dcs/config.yml"] = StoredConfig.ToYaml(_redactor.MaskConfiguration(StoredConfig.Parse(config)));
+        }
+
+        AddJson(
+            "dcs/keys.json",
+            new JsonObject
+            {
+                ["initialize"] = cluster.Initialize,
+                ["leader"] = cluster.LeaderName.Value,
+                ["failover"] = cluster.Failover.IsPresent ? cluster.Failover.ToString() : null,
+                ["sync"] = new JsonObject
+                {
+                    ["leader"] = cluster.Sync.Leader.Value,
+                    ["quorum"] = cluster.Sync.Quorum,
+                    ["sync_standby"] = string.Join(',', cluster.Sync.Voters),
+                },
+                ["status"] = JsonInput.ParseObject(cluster.Status.Raw, allowDuplicates: true),
+                ["members"] = new JsonArray([.. cluster.Members.Select(DescribeMember)]),
+            }
+        );
+    }
+
+    private static JsonObject DescribeMember(Member member) =>
+        new() { ["name"] = member.Name.Value, ["value"] = LenientJson.ParseObject(member.Raw) };
+
+    private Task<(string Path, (string? Body, string Error) Response)[]> DownloadAsync(MemberEvidence member)
+    {
+        IEnumerable<string> paths = member switch
+        {
+            { Status: null } => [],
+            { RunsHaAgent: false } => Documents.Take(2).Select(document => document.Path),
+            _ => [.. Documents.Select(document => document.Path), SupportFile.Path],
+        };
+        return Task.WhenAll(
+            paths.Select(async path =>
+                (
+                    path,
+                    await collector.RequestAsync(
+                        path == SupportFile.Path ? HttpMethod.Post : HttpMethod.Get,
+                        member.Record,
+                        path
+                    )
+                )
+            )
+        );
+    }
+
+    private void AddMember(
+        string directory,
+        MemberEvidence member,
+        (string Path, (string? Body, string Error) Response)[] responses
+    )
+    {
+        if (member.Status is not null)
+        {
+            AddJson($"{directory}/status.json", member.Status);
+        }
+
+        if (member.Diagnosis is { } diagnosis)
+        {
+            AddJson(
+                $"{directory}/diagnosis.json",
+                JsonSerializer.SerializeToNode(diagnosis, DoctorJson.Default.DiagnosisReply)
+            );
+        }
+        else
+        {
+            AddMissing(
+                member,
+                member.RunsHaAgent ? "the diagnosis" : "the diagnosis, settings and logs",
+                member.Gap.Reason
+            );
+        }
+
+        foreach (var (path, (body, error)) in responses)
+        {
+            if (body is null)
+            {
+                AddMissing(member, path == SupportFile.Path ? "the settings and logs" : $"/{path}", error);
+            }
+            else if (path == SupportFile.Path)
+            {
+                AddSupportFiles(directory, member, body);
+            }
+            else
+            {
+                AddDocument($"{directory}/{Array.Find(Documents, document => document.Path == path).File}", body);
+            }
+        }
+    }
+
+    private void AddSupportFiles(string directory, MemberEvidence member, string body)
+    {
+        var files = DoctorJson.Parse(body, DoctorJson.Default.SupportFileArray);
+        foreach (
+            var file in files ?? [new SupportFile("the settings and logs", Content: null, "the response is unreadable")]
+        )
+        {
+            if (file.Content is null)
+            {
+                AddMissing(member, file.Name, file.Error);
+            }
+            else
+            {
+                _files[$"{directory}/{ToFileName(file.Name)}"] = file.Content;
+            }
+        }
+    }
+
+    private void AddDocument(string name, string body)
+    {
+        if (JsonInput.TryParse(body, out var root, out _))
+        {
+            AddJson(name, JsonInput.ToNode(root));
+        }
+        else
+        {
+            _files[name] = _redactor.RedactText(body);
+        }
+    }
+
+    private void AddJson(string name, JsonNode? node) =>
+        _files[name] = JsonText.Spaced(_redactor.RedactJson(MaskSettings(node))) + "\n";
+
+    /// <summary>Masks the parts of a status document that come from a member's configuration.</summary>
+    private static JsonNode? MaskSettings(JsonNode? node) =>
+        node switch
+        {
+            JsonArray items => new JsonArray([.. items.Select(MaskSettings)]),
+            JsonObject map => new JsonObject(
+                map.Select(pair =>
+                    KeyValuePair.Create(
+                        pair.Key,
+                        pair is { Key: "tags" or "pending_restart_reason", Value: JsonObject settings }
+                            ? new SecretRedactor().MaskConfiguration(settings)
+                            : MaskSettings(pair.Value)
+                    )
+                )
+            ),
+            _ => node?.DeepClone(),
+        };
+
+    private void AddMissing(MemberEvidence member, string what, string? reason) =>
+        _missing.Add(PrintableText.Escape($"{what} of {member.Name}: {reason}"));
+}

@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+
+namespace HaAgent.Dcs.Contracts;
+
+/// <summary>The state of the DCS as one client sees it, for <c>haagentctl doctor</c>.</summary>
+/// <param name="Servers">The voting servers; empty if they could not be listed.</param>
+public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsServerState> Servers)
+{
+    /// <summary>Why the DCS is not available, or else the likely reason if the state of a server is unknown.</summary>
+    public string Error { get; init; } = "";
+
+    /// <summary>The active alarms, such as etcd's <c>NOSPACE</c>. The DCS refuses writes while it has one.</summary>
+    public ImmutableArray<string> Alarms { get; init; } = [];
+
+    /// <summary>The expiry of the TLS certificate of each address that has presented one.</summary>
+    public ImmutableArray<(string Address, DateTimeOffset Expiry)> Certificates { get; init; } = [];
+}
+
+public enum DcsAvailability
+{
+    /// <summary>A request that needs a quorum has succeeded.</summary>
+    Available,
+
+    /// <summary>A server or a Consul agent has responded, but no request that needs a quorum has succeeded.</summary>
+    NoQuorum,
+
+    /// <summary>No configured address has responded.</summary>
+    Unreachable,
+
+    /// <summary>The DCS has rejected the credentials of this client.</summary>
+    Denied,
+}
+
+/// <summary>The state of one DCS server.</summary>
+/// <param name="IsHealthy">Whether the server takes part in the quorum; null if that is unknown.</param>
+/// <param name="Version">The version, such as <c>3.5.21</c>; null if it is unknown.</param>
+public sealed record DcsServerState(string Address, bool? IsHealthy, string? Version)
+{
+    /// <summary>The most serious known defect of the version; null if there is none.</summary>
+    public DcsAdvisory? Advisory { get; init; }
+}
+
+/// <summary>A defect that the vendor of the DCS has published.</summary>
+/// <param name="Defect">A clause that continues the product name and version, and cites the source.</param>
+/// <param name="FixedIn">The first version to upgrade to.</param>
+public sealed record DcsAdvisory(string Defect, string FixedIn, bool IsCritical = false);

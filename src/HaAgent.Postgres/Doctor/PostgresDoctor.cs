@@ -1,0 +1,131 @@
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Doctor;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Doctor;
+
+/// <summary>Measures the local server and its logins for <c>haagentctl doctor</c>. Changes nothing.</summary>
+/// <remarks>Each member of this class may block on the disk, so the caller must use a thread of its own.</remarks>
+public sealed class PostgresDoctor
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+
+    private readonly ServerContext _context;
+
+    internal PostgresDoctor(ServerContext context) => _context = context;
+
+    public ServerFileReader Files => new(_context);
+
+    /// <summary>Queries the local server. A failure is returned, not thrown.</summary>
+    public async Task<Measurement<ServerDiagnosis>> QueryServerAsync()
+    {
+        if (_context.Readings.Latest.Process is not ServerProcess.Running)
+        {
+            return new(null, "PostgreSQL is not running");
+        }
+
+        try
+        {
+            var hasRewindTool = UnixFileSystem.IsExecutable(_context.Configuration.GetToolPath("pg_rewind"));
+            await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
+            return new(await DoctorQueries.RunAsync(session, _context.Configuration, hasRewindTool), null);
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return new(null, $"the query of PostgreSQL failed: {Describe(e)}");
+        }
+    }
+
+    /// <summary>Opens a physical replication connection to another member, as a standby would.</summary>
+    public Task<LoginResult> TestReplicationLoginAsync(Member member) =>
+        TestLoginAsync(member, _context.Options.Replication, _context.Connections.CreateReplicationSource, []);
+
+    /// <summary>Logs in to another member as the rewind user, and checks the privileges that pg_rewind needs.</summary>
+    public Task<LoginResult> TestRewindLoginAsync(Member member) =>
+        TestLoginAsync(
+            member,
+            _context.Options.Rewind,
+            address => _context.Connections.CreateRewindSource(address),
+            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : []
+        );
+
+    private async Task<LoginResult> TestLoginAsync(
+        Member member,
+        UserCredentials credentials,
+        Func<UpstreamAddress, SessionSource> createSource,
+        string[] functions
+    )
+    {
+        var user = credentials.Username ?? Environment.UserName;
+        if (!UpstreamAddress.TryParse(member.ConnUrl, out var address))
+        {
+            return new(user, LoginOutcome.Inconclusive, "the member has published no valid conn_url");
+        }
+
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                createSource(address),
+                _context.Clock,
+                Timeout,
+                CancellationToken.None
+            );
+            foreach (var function in functions)
+            {
+                if (await session.QueryAsync(DoctorQueries.MayExecute, function) is not [[true]])
+                {
+                    return new(user, LoginOutcome.MissingPrivilege, $"the user may not execute {function}");
+                }
+            }
+
+            return new(user, LoginOutcome.Accepted, Error: null);
+        }
+        catch (PostgresException e) when (DependsOnRole(e, member))
+        {
+            return new(user, LoginOutcome.Inconclusive, "pg_hba.conf differs by role, and the member is a standby");
+        }
+        catch (Exception e) when (IsLoginFailure(e))
+        {
+            return new(user, Classify(e), Describe(e));
+        }
+    }
+
+    private bool DependsOnRole(PostgresException error, Member member) =>
+        error.SqlState == PostgresErrorCodes.InvalidAuthorizationSpecification
+        && member.Role == PostgresRole.Replica
+        && !(_context.Configuration.GetHbaLines(isPrimary: true) ?? []).SequenceEqual(
+            _context.Configuration.GetHbaLines(isPrimary: false) ?? []
+        );
+
+    private static bool IsLoginFailure(Exception e) =>
+        e
+            is NpgsqlException
+                or TimeoutException
+                or NotSupportedException
+                or IOException
+                or UnauthorizedAccessException
+                or CryptographicException;
+
+    private static LoginOutcome Classify(Exception e) =>
+        e switch
+        {
+            PostgresException { SqlState: PostgresErrorCodes.CannotConnectNow } => LoginOutcome.Unreachable,
+
+            // Unlike libpq, the agent's driver supports no GSSAPI authentication.
+            NotSupportedException or { InnerException: NotSupportedException } => LoginOutcome.Inconclusive,
+            TimeoutException or NpgsqlException { InnerException: TimeoutException or SocketException } =>
+                LoginOutcome.Unreachable,
+            _ => LoginOutcome.Refused,
+        };
+
+    private static string Describe(Exception e) => e is NpgsqlException error ? SqlErrors.Describe(error) : e.Message;
+}

@@ -1,0 +1,120 @@
+using System.Text;
+using HaAgent.Core.Doctor;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Doctor;
+
+/// <summary>Reads the files of the local server for <c>haagentctl doctor</c>. The server need not be running.</summary>
+/// <remarks>
+/// Each method may block on the disk, and may throw <see cref="IOException"/> or
+/// <see cref="UnauthorizedAccessException"/>.
+/// </remarks>
+public sealed class ServerFileReader
+{
+    private const int MaxTailBytes = 256 * 1024;
+
+    private readonly ServerContext _context;
+
+    internal ServerFileReader(ServerContext context) => _context = context;
+
+    /// <summary>Returns the space for the WAL, the data directory and each tablespace.</summary>
+    public DiskUsage[] MeasureDisks()
+    {
+        var tablespaces = GetDataPath("pg_tblspc");
+        var others = Directory.Exists(tablespaces) ? Directory.GetDirectories(tablespaces) : [];
+        return
+        [
+            Measure(_context.DataDirectory, holdsWal: false),
+            Measure(GetDataPath("pg_wal"), holdsWal: true),
+            .. others.Select(path => Measure(path, holdsWal: false)),
+        ];
+    }
+
+    /// <summary>Returns the certificate files that the server uses for TLS, by parameter name.</summary>
+    public IEnumerable<(string Setting, string Path)> FindCertificates()
+    {
+        var settings = ReadSettings();
+        if (ValueParsers.ParseBool(settings.FindEffective("ssl")?.Value ?? "off") != true)
+        {
+            yield break;
+        }
+
+        yield return ("ssl_cert_file", GetDataPath(settings.FindEffective("ssl_cert_file")?.Value ?? "server.crt"));
+        if (settings.FindEffective("ssl_ca_file") is { Value.Length: > 0 } authority)
+        {
+            yield return ("ssl_ca_file", GetDataPath(authority.Value));
+        }
+    }
+
+    /// <summary>Returns the assignments of all configuration files, without the files' comments.</summary>
+    public string DescribeSettings(SecretRedactor redactor) =>
+        string.Concat(
+            ReadSettings()
+                .Select(setting =>
+                    $"{setting.Name} = '{redactor.MaskParameter(setting.Name, setting.Value)}'  # {setting.File}\n"
+                )
+        );
+
+    /// <summary>Returns <c>pg_hba.conf</c> without its comments.</summary>
+    public string ReadHbaRules()
+    {
+        var path = ReadSettings().FindEffective("hba_file")?.Value
+            ?? Path.Combine(_context.Options.ConfigDirectory, "pg_hba.conf");
+        var rules = ReadTail(path).Split('\n').Select(line => line.Split('#')[0].TrimEnd());
+
+        // The options of a rule can hold the password of an LDAP or RADIUS server.
+        return string.Concat(
+            from rule in rules
+            where rule.Length > 0
+            select rule.IndexOf('=', StringComparison.Ordinal) is >= 0 and var start
+                ? $"{rule[..(start + 1)]}{SecretMask.Text}\n"
+                : $"{rule}\n"
+        );
+    }
+
+    /// <summary>Returns the end of the postmaster's output and of the logging collector's current file.</summary>
+    public string ReadLog()
+    {
+        var index = GetDataPath("current_logfiles");
+        var collected = File.Exists(index)
+            ? File.ReadLines(index).FirstOrDefault(line => line.StartsWith("stderr ", StringComparison.Ordinal))
+            : null;
+        return ReadTail(_context.Options.PostmasterLog)
+            + (collected is null ? "" : ReadTail(GetDataPath(collected["stderr ".Length..])));
+    }
+
+    private string GetDataPath(string path) => Path.Combine(_context.DataDirectory, path);
+
+    private List<ConfSetting> ReadSettings() =>
+        [
+            .. ConfReader.Read(
+                Path.Combine(_context.Options.ConfigDirectory, _context.Configuration.ConfigBaseName + ".conf")
+            ),
+            .. ConfReader.Read(GetDataPath("postgresql.auto.conf")),
+        ];
+
+    private static DiskUsage Measure(string path, bool holdsWal)
+    {
+        var existing = UnixFileSystem.FindNearestExistingDirectory(path);
+        var directory = UnixFileSystem.GetRealPath(existing) ?? existing;
+        var drive = new DriveInfo(directory);
+        var free = drive.AvailableFreeSpace;
+        return new DiskUsage(directory, holdsWal, free, drive.TotalSize - drive.TotalFreeSpace + free);
+    }
+
+    private static string ReadTail(string path)
+    {
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        var isCut = file.Length > MaxTailBytes;
+        file.Position = isCut ? file.Length - MaxTailBytes : 0;
+        var bytes = new byte[MaxTailBytes];
+        var text = Encoding.UTF8.GetString(bytes, 0, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+
+        // Drop an incomplete first line, which may have lost the label that marks the rest of it as a secret.
+        return isCut || text.StartsWith('\0') ? text[(text.IndexOf('\n', StringComparison.Ordinal) + 1)..] : text;
+    }
+}

@@ -1,0 +1,179 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Doctor;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Status;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Guarding;
+using HaAgent.Logging;
+using HaAgent.Postgres;
+using HaAgent.ProcessOptions;
+using HaAgent.Rest.Endpoints;
+using HaAgent.Settings;
+
+namespace HaAgent.Doctor;
+
+/// <summary>The components of the agent that <see cref="NodeDoctor"/> examines.</summary>
+internal sealed record DoctorSubjects(
+    LocalPostgresServer Postgres,
+    IAgentDcs Dcs,
+    IPeers Peers,
+    LeaseGuard Guard,
+    SettingsSource Settings,
+    AgentLog Log
+);
+
+/// <summary>
+/// Takes the measurements of <c>haagentctl doctor</c> that only this node can take. It does nothing until it is asked,
+/// and never involves the HA loop.
+/// </summary>
+internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects subjects, TimeProvider clock)
+    : IDoctorSource
+{
+    private const int DcsReads = 3;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+
+    private readonly AgentOptions _startupOptions = startupOptions;
+    private readonly BlockingProbe<ServerDiagnosis> _server = new(clock);
+    private readonly BlockingProbe<DiskUsage[]> _disks = new(clock);
+    private readonly BlockingProbe<CertificateFile[]> _certificates = new(clock);
+    private readonly BlockingProbe<SupportFile[]> _files = new(clock);
+    private volatile AgentOptions? _reloadedOptions;
+
+    private AgentOptions Options => _reloadedOptions ?? _startupOptions;
+
+    public void ApplyOptions(AgentOptions reloaded) => _reloadedOptions = reloaded;
+
+    public async Task<NodeDiagnosis> DiagnoseAsync(NodeStatus status)
+    {
+        var postgres = subjects.Postgres.Doctor;
+        var others = status.LastCluster?.Members.Where(member => member.Name != status.Name) ?? [];
+        var dcs = MeasureDcsAsync(status);
+        var server = _server.RunAsync(postgres.QueryServerAsync);
+        var disks = _disks.RunAsync(postgres.Files.MeasureDisks);
+        var certificates = _certificates.RunAsync(ReadCertificates);
+        var peers = Task.WhenAll(others.Select(DiagnosePeerAsync));
+        return new NodeDiagnosis(
+            status.LastCluster?.LeaderName.Value,
+            await dcs,
+            await peers,
+            GetFencingState(),
+            new RewindSettings(status.Settings.UsePgRewind, status.Settings.RemoveDataDirectoryOnDivergedTimelines),
+            [.. status.Settings.InvalidSettings.Select(setting => setting.Key)],
+            await server,
+            await disks,
+            await certificates
+        );
+    }
+
+    public async Task<SupportFile[]> ReadSupportFilesAsync()
+    {
+        var files = await _files.RunAsync(ReadSupportFiles);
+        return files.Value ?? [new SupportFile("the settings and logs", Content: null, files.Error)];
+    }
+
+    private async Task<DcsLatency> MeasureDcsAsync(NodeStatus status)
+    {
+        var limits = new DcsLatency(
+            Seconds: null,
+            Error: null,
+            status.Settings.Ttl.TotalSeconds,
+            LeaseTimes.GetRenewalMargin(status.LeaseTiming).TotalSeconds
+        );
+        var durations = new List<TimeSpan>();
+        var lastStart = Instant.Now(clock) + (Timeout / 2);
+        while (
+            durations.Count < DcsReads && Instant.Now(clock) is var start && (start < lastStart || durations.Count == 0)
+        )
+        {
+            if (await subjects.Dcs.ReadFreshAsync(start + Timeout, CancellationToken.None) is not DcsReading.Available)
+            {
+                return limits with { Error = subjects.Dcs.LastFailure };
+            }
+
+            durations.Add(Instant.Now(clock) - start);
+        }
+
+        return limits with
+        {
+            Seconds = durations.Order().ElementAt((durations.Count - 1) / 2).TotalSeconds,
+        };
+    }
+
+    private async Task<PeerDiagnosis> DiagnosePeerAsync(Member member)
+    {
+        var replication = subjects.Postgres.Doctor.TestReplicationLoginAsync(member);
+        var rewind = subjects.Postgres.Doctor.TestRewindLoginAsync(member);
+        var readings = await subjects.Peers.PollAsync(
+            [new PeerAddress(member.Name, member.ApiUrl ?? "")],
+            Timeout,
+            CancellationToken.None
+        );
+        var error = (readings[0].Response as PeerResponse.Unreachable)?.Failure switch
+        {
+            PeerFailure.Refused => "the connection is refused",
+            PeerFailure.TimedOut => "there is no valid response",
+            PeerFailure.TlsFailed => "the TLS handshake fails",
+            _ => null,
+        };
+        return new PeerDiagnosis(member.Name.Value, member.ApiUrl, error, await replication, await rewind);
+    }
+
+    private FencingState GetFencingState()
+    {
+        var guard = subjects.Guard.Latest;
+        var mode = Options.Watchdog.Mode;
+        return new FencingState(
+            guard.IsOff,
+            IsGuardMissing: guard.MissingSince is not null,
+            Options.Local.GetSection("watchdog") is null ? null : mode.ToString().ToLowerInvariant(),
+            mode == WatchdogMode.Off ? "watchdog.mode is off" : subjects.Guard.Watchdog.DeviceError
+        );
+    }
+
+    private CertificateFile[] ReadCertificates() =>
+        [
+            .. CertificateFiles
+                .Find(Options.Local.Root)
+                .Concat(subjects.Postgres.Doctor.Files.FindCertificates())
+                .Select(CertificateFiles.Read),
+        ];
+
+    private SupportFile[] ReadSupportFiles()
+    {
+        var postgres = subjects.Postgres.Doctor.Files;
+        var local = Options.Local;
+
+        // The settings come first, so that the redactor knows their secrets when it reads the logs. The logs may also
+        // contain secrets that a reload has replaced.
+        var redactor = new SecretRedactor();
+        redactor.RememberEnvironment(local.GetEnvironment());
+        redactor.MaskConfiguration(_startupOptions.Local.Root);
+        redactor.MaskConfiguration(subjects.Settings.Dynamic);
+        var configuration = redactor.MaskConfiguration(local.Root);
+        return
+        [
+            Read("haagent.yml", () => Yaml11Writer.WriteBlock(configuration)),
+            Read("environment.txt", () => string.Concat(local.RecognizedVariables.Select(name => name + "\n"))),
+            Read("postgresql.conf", () => postgres.DescribeSettings(redactor)),
+            Read("pg_hba.conf", () => redactor.RedactText(postgres.ReadHbaRules())),
+            Read("haagent.log", () => redactor.RedactText(subjects.Log.Recent.Render())),
+            Read("postgresql.log", () => redactor.RedactPostgresLog(postgres.ReadLog())),
+        ];
+    }
+
+    private static SupportFile Read(string name, Func<string> read)
+    {
+        try
+        {
+            return new SupportFile(name, read(), Error: null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return new SupportFile(name, Content: null, e.Message);
+        }
+    }
+}

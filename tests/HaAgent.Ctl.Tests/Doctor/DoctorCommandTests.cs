@@ -1,0 +1,242 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Doctor;
+using HaAgent.Ctl.Doctor.Checks;
+using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.Ctl.Tests.Doctor;
+
+/// <summary>Tests a cluster in which <c>n0</c> is a healthy leader, and the responses of <c>n1</c> vary.</summary>
+public class DoctorCommandTests
+{
+    private static readonly ServerDiagnosis Server = new(
+        false,
+        null,
+        1 << 30,
+        [],
+        new(false, false, null, 0, 0),
+        [],
+        [],
+        [],
+        []
+    );
+
+    private readonly FakeClusterDcs _dcs = new() { ["initialize"] = "1", ["leader"] = "n0" };
+
+    [Fact]
+    public async Task ExitsWith0AndReportsEachCheck_WhenAllIsWell()
+    {
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
+
+        Assert.Equal((0, ""), (result.ExitCode, string.Join('\n', result.Problems)));
+        Assert.Equal(DoctorChecks.Names, result.Findings.Select(line => line.Split(' ')[1]).Distinct());
+    }
+
+    [Theory]
+    [InlineData(401, "not authenticated", "access is denied (not authenticated)")]
+    [InlineData(501, "", "this version of the agent does not support the request")]
+    [InlineData(200, """{"node": {"peers": [null]}}""", "the member's diagnosis is unreadable")]
+    [InlineData(200, "{}", "the member's diagnosis is unreadable")]
+    public async Task ShowsNoMeasurementAsOk_WhenTheDiagnosisIsMissing(int code, string body, string reason)
+    {
+        var result = await RunJsonAsync(Status("n1"), (code, body));
+
+        Assert.Equal(3, result.ExitCode);
+        Assert.Contains($"unknown disk_space n1: not checked: {reason}", result.Findings);
+        Assert.Equal(
+            ["members"],
+            result
+                .Findings.Select(line => line.Split(' '))
+                .Where(line => line is ["ok", _, "n1:", ..])
+                .Select(line => line[1])
+        );
+    }
+
+    [Fact]
+    public async Task UsesTheStatusOfAPatroniMember_AndSaysWhatIsMissing()
+    {
+        var status = JsonNode.Parse(Status("n1").Body)!.AsObject();
+        status.Remove("haagent");
+        status["pending_restart"] = true;
+
+        var result = await RunAsync([(200, status.ToJsonString())]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.StartsWith(
+            "WARNING: pending_restart [n1]: a restart is pending for a parameter (1 warning, ",
+            result.Out,
+            Ordinal
+        );
+        Assert.Matches(
+            @"\nUNKNOWN   dcs_latency, disk_space, [a-z_, ]+ \[n1\]: not checked: the member runs Patroni\n +Check this",
+            result.Out
+        );
+    }
+
+    [Fact]
+    public async Task ReportsTheWorstFindingFirst()
+    {
+        _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
+        _dcs.Survey = new(
+            DcsAvailability.Available,
+            [
+                new("a:1", true, "3.5.1") { Advisory = new("loses data", "3.5.13", IsCritical: true) },
+                new("b:1", false, null),
+                new("c:1", true, "3.6.5"),
+            ]
+        );
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Leader = "n1" }));
+
+        Assert.Equal(2, result.ExitCode);
+        Assert.Equal(
+            [
+                "critical leader n1: the member sees n1 as the leader, but the DCS shows n0 as the leader",
+                "critical dcs_version *: etcd 3.5.1 at a:1 loses data",
+                "warning dcs_quorum *: etcd has a quorum, but 1 of 3 servers are down or unreachable: b:1",
+                "warning members *: former members have no key in the DCS: gone",
+                "unknown dcs_version *: not checked: the version of etcd at b:1 is unknown",
+            ],
+            result.Problems
+        );
+    }
+
+    [Fact]
+    public async Task ReportsAnArchiverThatHangs_AndASlotThatFillsTheDisk()
+    {
+        var server = Server with
+        {
+            Archiver = new(true, true, null, 9, 300),
+            Slots = [new("cdc", true, false, 60L << 30)],
+        };
+
+        var result = await RunJsonAsync(
+            Status("n1"),
+            Diagnosis("n0", node => node with { Server = new(server, null) })
+        );
+
+        Assert.Equal(
+            [
+                "critical archiving n1: no file has been archived for 300 s; WAL files waiting: 9",
+                "critical slots n1: the active slot cdc retains 60 GB of WAL, and 50 GB are free",
+            ],
+            result.Problems
+        );
+    }
+
+    [Fact]
+    public async Task ReportsAnAddressThatLeadsToAnotherMember() =>
+        Assert.Matches(
+            @"warning members n1: \S+ leads to the member n0 of",
+            (await RunJsonAsync(Status("n0"))).ToString()
+        );
+
+    [Fact]
+    public async Task DoesNotBlameAMember_WhenTheLeaderChangesMeanwhile()
+    {
+        _dcs.QueueChangeBeforeRead(_ => { });
+        _dcs.QueueChangeBeforeRead(dcs => dcs["leader"] = "n1");
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Leader = "n1" }));
+
+        Assert.Equal(["unknown leader *: not checked: the leader changed while the checks ran"], result.Problems);
+    }
+
+    [Fact]
+    public async Task NamesASkippedCheck_AndIgnoresItsFindings()
+    {
+        _dcs.Survey = _dcs.Survey with { Alarms = ["NOSPACE"] };
+
+        var result = await RunAsync([Status("n1"), Diagnosis("n0")], "--skip", "dcs_quorum");
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.Matches(@"\AOK: cluster batman \([0-9]+ ok; skipped: dcs_quorum\)\n", result.Out);
+    }
+
+    [Theory]
+    [InlineData("doctor")]
+    [InlineData("doctor unknown")]
+    [InlineData("doctor batman --skip unknown")]
+    [InlineData("doctor batman --unknown")]
+    public async Task ExitsWith3_WhenNothingCanBeChecked(string commandLine) =>
+        Assert.Equal(3, (await new InProcessCtl(_dcs).RunAsync(commandLine.Split(' '))).ExitCode);
+
+    [Fact]
+    public async Task BundleSaysWhatItLacks_AndReplacesNoFile()
+    {
+        using var directory = TempDirectory.Create("bundle");
+        var path = directory.GetFilePath("bundle.tar.gz");
+        _dcs["members/<b>..|"] = SampleClusters.ReplicaMemberJson("10.0.0.3", FakeMemberApi.UnreachableUrl);
+
+        var first = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
+        var second = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
+
+        Assert.Contains(
+            "lacks the diagnosis, settings and logs of <b>..|: the agent does not respond",
+            first.Error,
+            Ordinal
+        );
+        Assert.DoesNotContain('|', first.Out.Split('\n')[0]);
+        Assert.Equal((1, 3), (first.ExitCode, second.ExitCode));
+        Assert.StartsWith("Error: Cannot write the bundle", second.Error, Ordinal);
+    }
+
+    [Fact]
+    public void DocumentsEachCheck()
+    {
+        var page = File.ReadAllText(Path.Combine(Checkout.RootDirectory!, "docs/doctor.md"));
+
+        Assert.All(DoctorChecks.Names, name => Assert.Contains($"\n| `{name}` |", page, Ordinal));
+    }
+
+    private static (int Code, string Body) Status(string name) =>
+        (
+            200,
+            $$"""
+            {"state": "running", "role": "{{(name == "n0" ? "primary" : "replica")}}", "replication_state": "streaming",
+             "patroni": {"version": "4.1.5", "scope": "batman", "name": "{{name}}"}, "haagent": {} }
+            """
+        );
+
+    private static (int Code, string Body) Diagnosis(string peer, Func<NodeDiagnosis, NodeDiagnosis>? change = null)
+    {
+        var login = new LoginResult("user", LoginOutcome.Accepted, null);
+        var node = new NodeDiagnosis(
+            "n0",
+            new DcsLatency(0.002, null, 30, 13.5),
+            [new PeerDiagnosis(peer, null, null, login, login)],
+            new FencingState(false, false, null, null),
+            new RewindSettings(true, false),
+            [],
+            new(Server, null),
+            new([new DiskUsage("/data", true, 50L << 30, 100L << 30)], null),
+            new([], null)
+        );
+        var reply = new DiagnosisReply(
+            DateTimeOffset.UnixEpoch,
+            DateTimeOffset.UnixEpoch,
+            true,
+            null,
+            change?.Invoke(node) ?? node
+        );
+        return (200, JsonSerializer.Serialize(reply, DoctorJson.Default.DiagnosisReply));
+    }
+
+    private async Task<DoctorResult> RunJsonAsync(params (int Code, string Body)[] responses)
+    {
+        var result = await RunAsync(responses, "-f", "json");
+        return DoctorResult.Parse(result.ExitCode, result.Out);
+    }
+
+    private async Task<CtlRunResult> RunAsync((int Code, string Body)[] responses, params string[] options)
+    {
+        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"));
+        await using var replica = new FakeMemberApi(responses);
+        _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
+        _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
+        return await new InProcessCtl(_dcs).RunAsync(["doctor", "batman", .. options]);
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Consul.Doctor;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Testing;
+using HaAgent.Testing.Consul;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Etcd;
+
+namespace HaAgent.Dcs.Tests.Doctor;
+
+public sealed class DcsSurveyTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    [Theory]
+    [Slow]
+    [InlineData(TestDcsKind.Etcd)]
+    [InlineData(TestDcsKind.Consul)]
+    public async Task FollowsTheLossOfEachServer(TestDcsKind kind)
+    {
+        await using DcsServers servers =
+            kind == TestDcsKind.Etcd
+                ? await EtcdServers.StartAsync(new() { Members = 3 })
+                : await ConsulServers.StartAsync(new() { Servers = 3 });
+        var name = kind == TestDcsKind.Etcd ? "etcd3" : "consul";
+        var section = new JsonObject { ["url"] = servers.Members[0].ClientUrl };
+
+        var healthy = await WaitForAsync(survey => survey.Servers.Count(server => server.IsHealthy == true) == 3);
+        Assert.Equal(DcsAvailability.Available, healthy.Availability);
+        Assert.All(healthy.Servers, server => Assert.Matches(@"\A[0-9]+\.[0-9]+\.[0-9]+", server.Version));
+
+        // Consul's Autopilot soon removes a failed server from the Raft peers.
+        await servers.Members[2].KillAsync();
+        await WaitForAsync(survey =>
+            survey.Availability == DcsAvailability.Available
+            && survey.Servers.Count(server => server.IsHealthy == true) == 2
+            && survey.Servers.All(server => server.IsHealthy is not null)
+        );
+
+        await servers.Members[1].KillAsync();
+        await WaitForAsync(survey => survey.Availability == DcsAvailability.NoQuorum);
+
+        await servers.Members[0].KillAsync();
+        Assert.Equal(DcsAvailability.Unreachable, (await SurveyAsync(name, section)).Availability);
+
+        Task<DcsSurvey> WaitForAsync(Func<DcsSurvey, bool> condition) =>
+            Eventually.FindAsync("the survey shows the state", Timeout, async () =>
+                await SurveyAsync(name, section) is var survey && condition(survey) ? survey : null
+            );
+    }
+
+    [Fact]
+    public async Task ReportsAFullEtcd()
+    {
+        await using var etcd = await EtcdServers.StartAsync(new() { QuotaBytes = 64 << 10 });
+        await Assert.ThrowsAnyAsync<Exception>(() => etcd.WriteAsync("/large", new string('x', 128 << 10)));
+
+        Assert.Equal(["NOSPACE"], (await SurveyAsync("etcd3", new() { ["hosts"] = etcd.Hosts })).Alarms);
+    }
+
+    [Fact]
+    public async Task DistinguishesAWrongEtcdPasswordFromAnOutage()
+    {
+        await using var etcd = await EtcdServers.StartAsync();
+        await etcd.EnableAuthAsync("agent", "right");
+        Task<DcsSurvey> LogInAsync(string password) =>
+            SurveyAsync(
+                "etcd3",
+                new()
+                {
+                    ["hosts"] = etcd.Hosts,
+                    ["username"] = "agent",
+                    ["password"] = password,
+                }
+            );
+
+        Assert.True(Assert.Single((await LogInAsync("right")).Servers).IsHealthy);
+        Assert.Equal(DcsAvailability.Denied, (await LogInAsync("wrong")).Availability);
+    }
+
+    [Fact]
+    public async Task LeavesConsulServersUnknown_WhenTheTokenMayNotReadThem()
+    {
+        await using var consul = await ConsulServers.StartAsync(new() { UseAcls = true });
+        Task<DcsSurvey> UseTokenAsync(string token) =>
+            SurveyAsync("consul", new() { ["url"] = consul.Members[0].ClientUrl, ["token"] = token });
+
+        var limited = await UseTokenAsync((await consul.CreateTokenAsync()).Secret);
+        var reader = await consul.CreateTokenAsync(
+            ConsulServers.MemberRules + "\nnode_prefix \"\" { policy = \"read\" }"
+        );
+
+        Assert.Equal(DcsAvailability.Available, limited.Availability);
+        Assert.Null(Assert.Single(limited.Servers).IsHealthy);
+        Assert.True(Assert.Single((await UseTokenAsync(reader.Secret)).Servers).IsHealthy);
+        Assert.Equal(DcsAvailability.Denied, (await UseTokenAsync("unknown")).Availability);
+    }
+
+    [Fact]
+    public async Task ReadsTheServerCertificate_EvenIfItIsNotTrusted()
+    {
+        using var directory = TempDirectory.Create("tls");
+        await using var etcd = await EtcdServers.StartAsync(
+            new() { Certificates = TestCertificates.Create(directory.Path) }
+        );
+
+        var survey = await SurveyAsync("etcd3", new() { ["url"] = $"https://{etcd.Hosts}" });
+
+        Assert.Equal(DcsAvailability.Unreachable, survey.Availability);
+        Assert.Equal(28, (Assert.Single(survey.Certificates).Expiry - DateTimeOffset.UtcNow).Days);
+    }
+
+    [Theory]
+    [InlineData("1.8.7", "1.8.15")]
+    [InlineData("1.9.8", "1.9.9")]
+    [InlineData("1.10.1", "1.10.2")]
+    [InlineData("1.13.0", "1.13.1")]
+    [InlineData("1.21.5", "1.22.0")]
+    [InlineData("1.21.6+ent", null)]
+    [InlineData("1.22.0", null)]
+    [InlineData("2.0.0", null)]
+    public void NamesTheFixedVersionOfConsul(string version, string? fixedIn) =>
+        Assert.Equal(fixedIn, ConsulSurveyor.FindAdvisory(version)?.FixedIn);
+
+    [Theory]
+    [InlineData("3.5.2", true)]
+    [InlineData("3.5.3", false)]
+    public void RatesTheDataLossOfEtcdAsCritical(string version, bool isCritical) =>
+        Assert.Equal(isCritical, EtcdVersions.FindAdvisory(version)?.IsCritical);
+
+    private static async Task<DcsSurvey> SurveyAsync(string name, JsonObject section)
+    {
+        await using var dcs = DcsFactory
+            .Create(name, section, "demo", @namespace: null, "")
+            .OpenForOperator(TimeProvider.System);
+        return await dcs.SurveyAsync(TestContext.Current.CancellationToken);
+    }
+}

@@ -1,0 +1,174 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Doctor;
+
+/// <summary>Causes the fault of each check in a real cluster, in which <c>a</c> is the leader.</summary>
+public class DoctorFaultTests : DoctorTestBase
+{
+    private TestNode A => Cluster["a"];
+    private TestNode B => Cluster["b"];
+    private TestNode C => Cluster["c"];
+    private string ArchiveBlocker => Path.Combine(Cluster.RootDirectory, "archive-is-down");
+
+    [Fact]
+    public async Task NamesEachFault_AndNothingElse()
+    {
+        Assert.SkipWhen(await SmallVolume.GetUnavailableReasonAsync() is not null, "This test must mount volumes.");
+        await PrepareAsync(new ClusterOptions { UseWitness = false, VolumeMebibytes = 600 });
+        await using var proxy = new ResponseDroppingProxy(Cluster.Dcs.Members[0].ClientPort);
+        await StartClusterAsync(proxy);
+        try
+        {
+            await CauseFaultsAsync(proxy);
+        }
+        finally
+        {
+            CleanUpFakeTime(C.Agent.Pid);
+        }
+    }
+
+    private async Task CauseFaultsAsync(ResponseDroppingProxy proxy)
+    {
+        await CauseLastingFaultsAsync();
+        var result = await WaitForOnlyProblemsAsync(
+            @"warning clock_skew c: the clock is (29|30|31)\S* s ahead of that of [ab]",
+            "warning fencing c: haagent.guard is off and no watchdog",
+            "warning fencing c: watchdog.mode is automatic, but the device is unusable: /dev/missing",
+            "warning api_protection c: any client",
+            @"critical certificates c: \S+/ca.crt \(restapi.cafile\) expired on",
+            "critical replication_login c: the replication login to a as replicator fails: 28P01",
+            "warning replication_login c: the replication login to b as replicator fails: 28P01",
+            "warning rewind [abc]: pg_rewind from [abc] as rewind_user would fail: .* pg_catalog.pg_ls_dir",
+            "warning slots a: the inactive slot forgotten retains [0-9]+ MB",
+            "critical archiving a: archiving fails for 0000",
+            "warning pending_restart b: a restart is pending for shared_buffers",
+            @"warning parameter_drift \*: work_mem differs: 8MB on a, c; 77MB on b",
+            @"warning parameter_drift \*: statement_timeout differs: the default on a, c; 1h on b",
+            "warning parameter_drift b: ALTER SYSTEM overrides the configured value of work_mem"
+        );
+        Assert.Equal(2, result.ExitCode);
+
+        proxy.ResponseDelay = TimeSpan.FromSeconds(1.2);
+        await FillDiskAsync(B, freeBytes: 40 << 20);
+        (await Cluster.Ctl.RunAsync(["pause", "--wait"])).EnsureSuccess();
+        await B.RunPgCtlAsync("promote");
+        await WaitForProblemsAsync(
+            @"(warning|critical) dcs_latency c: a read takes [1-3]\S* s; with ttl 20 s",
+            "critical disk_space b: [0-9]+ MB of 600 MB",
+            @"warning members \*: the cluster is paused",
+            @"critical leader \*: 2 members run a primary: a, b",
+            "critical leader b: the member runs a primary, but the DCS shows a as the leader"
+        );
+
+        await C.KillHostAsync();
+        await Cluster.Dcs.KillAllAsync();
+        result = await WaitForProblemsAsync(
+            @"critical dcs_quorum \*: \w+ (is unreachable|has no quorum)",
+            "critical dcs_latency b: the agent cannot read from",
+            "warning members c: the agent does not respond",
+            "warning reachability a: the REST API of c at .* the connection is refused",
+            "unknown disk_space c: not checked: the agent does not respond",
+            @"critical leader \*: 2 members run a primary: a, b"
+        );
+        Assert.DoesNotContain(result.Findings, line => line.Split(' ') is ["ok", _, "c:", ..]);
+    }
+
+    private static async Task FillDiskAsync(TestNode node, long freeBytes)
+    {
+        var size = new DriveInfo(node.RootDirectory).AvailableFreeSpace - freeBytes;
+        string[] arguments =
+        [
+            "-l",
+            size.ToString(CultureInfo.InvariantCulture),
+            Path.Combine(node.RootDirectory, "filler"),
+        ];
+        (await CommandRunner.RunAsync("fallocate", arguments, ShortTimeout)).EnsureSuccess();
+    }
+
+    /// <summary>Starts <c>c</c> with a wrong clock, without a lease guard, and with the proxy before the DCS.</summary>
+    private async Task StartClusterAsync(ResponseDroppingProxy proxy)
+    {
+        var dynamic = Json(
+            $$$"""
+            {"ignore_slots": [{"name": "forgotten"}],
+             "postgresql": {"parameters": {"work_mem": "8MB", "archive_mode": "on",
+                                           "archive_command": "test ! -e {{{ArchiveBlocker}}}"} } }
+            """
+        );
+        A.WriteConfiguration(A.Configuration with { DcsOverrides = dynamic });
+        A.Start();
+        await Cluster.WaitForLeaderAsync(A, LongTimeout);
+
+        var section = new JsonObject { ["url"] = $"http://{proxy.Endpoint}" };
+        C.WriteConfiguration(
+            C.Configuration with
+            {
+                DcsSection = new JsonObject { [C.Configuration.DcsSection.Single().Key] = section },
+                LocalOverrides = Json("""{"haagent": {"guard": false}}"""),
+            }
+        );
+
+        C.AgentProgram = await WriteSkewedAgentAsync();
+        await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>The faketime program would stay the parent of the agent, so this uses its library.</summary>
+    private async Task<string> WriteSkewedAgentAsync()
+    {
+        var library = await CommandRunner.RunAsync(
+            InstalledPrograms.FakeTime,
+            ["-m", "now", "printenv", "LD_PRELOAD"],
+            ShortTimeout
+        );
+        var script = Path.Combine(Cluster.RootDirectory, "skewed-agent");
+        await File.WriteAllTextAsync(
+            script,
+            $"""
+            #!/bin/sh
+            export LD_PRELOAD='{library.EnsureSuccess().Out.Trim()}' FAKETIME=+30
+            export FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0
+            exec '{AgentBinaries.Agent}' "$@"
+            """
+        );
+        (await CommandRunner.RunAsync("chmod", ["755", script], ShortTimeout)).EnsureSuccess();
+        return script;
+    }
+
+    /// <summary>Deletes the shared memory that libfaketime leaves behind when its process is killed.</summary>
+    private static void CleanUpFakeTime(int pid)
+    {
+        File.Delete($"/dev/shm/faketime_shm_{pid}");
+        File.Delete($"/dev/shm/sem.faketime_sem_{pid}");
+    }
+
+    private async Task CauseLastingFaultsAsync()
+    {
+        var expired = TestCertificates.Create(Path.Combine(Cluster.RootDirectory, "expired"), areExpired: true);
+        var overrides = Json(
+            $$$"""
+            {"haagent": {"guard": false}, "watchdog": {"device": "/dev/missing"},
+             "restapi": {"authentication": null, "cafile": "{{{expired.CaCertificate}}}"}}
+            """
+        );
+        Reload(C, C.Configuration with { ReplicationPassword = "wrong", LocalOverrides = overrides });
+
+        await B.QueryAsync("ALTER SYSTEM SET work_mem = '77MB'");
+        await B.QueryAsync("ALTER SYSTEM SET statement_timeout = '1h'");
+        await B.QueryAsync("ALTER SYSTEM SET shared_buffers = '20MB'");
+        await B.QueryAsync("SELECT pg_reload_conf()::text");
+
+        await A.QueryAsync("REVOKE EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean) FROM rewind_user");
+        await A.QueryAsync("SELECT pg_create_physical_replication_slot('forgotten', true)::text");
+        await File.WriteAllTextAsync(ArchiveBlocker, "", TestContext.Current.CancellationToken);
+        for (var i = 0; i < 3; i++)
+        {
+            await A.QueryAsync("SELECT pg_logical_emit_message(false, 'test', '')::text, pg_switch_wal()::text");
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Doctor;
+
+public abstract class DoctorTestBase : ClusterTestBase
+{
+    /// <summary>The test cluster has one DCS server, and Debian's etcd and Consul have advisories.</summary>
+    private const string KnownProblem = @"\Awarning (dcs_quorum \*: .* only 1 server|dcs_version )";
+
+    /// <summary>Waits until doctor reports a problem for each pattern.</summary>
+    protected Task<DoctorResult> WaitForProblemsAsync(params string[] patterns) =>
+        WaitForAsync(result => patterns.Where(pattern => !result.Problems.Any(line => Matches(line, pattern))));
+
+    /// <summary>Waits until doctor reports a problem for each pattern, and no other problem.</summary>
+    protected Task<DoctorResult> WaitForOnlyProblemsAsync(params string[] patterns) =>
+        WaitForAsync(result =>
+            patterns
+                .Where(pattern => !result.Problems.Any(line => Matches(line, pattern)))
+                .Concat(
+                    result.Problems.Where(line => !patterns.Append(KnownProblem).Any(pattern => Matches(line, pattern)))
+                )
+        );
+
+    protected static void Reload(TestNode node, AgentConfiguration configuration)
+    {
+        node.WriteConfiguration(configuration);
+        node.Agent.Send(Signal.Hangup);
+    }
+
+    protected static JsonObject Json(string text) => JsonNode.Parse(text)!.AsObject();
+
+    private static bool Matches(string line, string pattern) => Regex.IsMatch(line, pattern);
+
+    private async Task<DoctorResult> WaitForAsync(Func<DoctorResult, IEnumerable<string>> findMismatches)
+    {
+        DoctorResult? last = null;
+        try
+        {
+            return await Eventually.FindAsync("doctor reports the expected problems", LongTimeout, async () =>
+            {
+                last = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"]));
+                return findMismatches(last).Any() ? null : last;
+            });
+        }
+        catch (TimeoutException e) when (last is not null)
+        {
+            throw new TimeoutException(
+                $"Missing or unexpected:\n{string.Join('\n', findMismatches(last))}\n\n{last}",
+                e
+            );
+        }
+    }
+}
