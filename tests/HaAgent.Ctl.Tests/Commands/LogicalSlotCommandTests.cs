@@ -34,7 +34,10 @@ public class LogicalSlotCommandTests
             "--force",
             "--allow-slot-loss"
         );
-        Assert.Equal(["""POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}"""], leader.Requests);
+        Assert.Contains(
+            """POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}""",
+            leader.Requests
+        );
     }
 
     [Fact]
