@@ -56,8 +56,12 @@ public abstract class PoolerTestBase : ClusterTestBase, IAsyncLifetime
         foreach (var node in Cluster.Nodes.Where(node => node != leader && node.IsRunning))
         {
             await Cluster.WaitUntilStreamingAsync(node, LongTimeout);
-            await Eventually.HoldsAsync($"{node.Name} is a healthy replica", LongTimeout, async () =>
-                await node.Rest.CheckHealthAsync("/replica?replication_state=streaming") == 200
+
+            // The leader chooses the candidates by their member keys, which change after the health checks do.
+            await Eventually.HoldsAsync($"the leader lists {node.Name} as streaming", LongTimeout, async () =>
+                (await leader.Rest.GetAsync("/cluster")).Json["members"]!
+                    .AsArray()
+                    .Any(member => (string?)member!["name"] == node.Name && (string?)member["state"] == "streaming")
             );
         }
     }

@@ -82,7 +82,7 @@ public class HardenedClusterTests : ClusterTestBase
         Remove(root, "name");
         Remove(root["etcd3"]!, "hosts");
         Remove(restapi, "listen", "connect_address");
-        Remove(postgresql, "listen", "connect_address", "data_dir", "bin_dir", "pgpass");
+        Remove(postgresql, "listen", "connect_address", "data_dir", "bin_dir");
         Remove(postgresql["parameters"]!, "unix_socket_directories");
         restapi["authentication"]!["password"] = null;
         foreach (var (_, user) in postgresql["authentication"]!.AsObject())
