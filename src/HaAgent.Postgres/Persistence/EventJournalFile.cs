@@ -29,13 +29,14 @@ public sealed class EventJournalFile(string location)
     {
         ArgumentNullException.ThrowIfNull(options);
         var sidecar = SidecarFile.GetPath(options, Name);
-        var isHomeUsable =
-            home is ['/', ..]
+
+        // The home directory may be on a network file system that hangs, so it is examined only if it is needed.
+        var usesHome =
+            !options.IsParentDirectoryWritable
+            && home is ['/', ..]
             && !UnixFileSystem.IsWithin(home, options.DataDirectory)
             && UnixFileSystem.IsDirectoryWritable(home);
-        return !options.IsParentDirectoryWritable && isHomeUsable
-            ? Path.Join(home, Path.GetFileName(sidecar))
-            : sidecar;
+        return usesHome ? Path.Join(home, Path.GetFileName(sidecar)) : sidecar;
     }
 
     /// <summary>Returns the content; empty if the file does not exist. Invalid UTF-8 becomes U+FFFD.</summary>

@@ -35,6 +35,9 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
     private TaskCompletionSource? _diskWork;
     private ITimer? _retry;
 
+    /// <summary>Starts a thread. Tests replace it to simulate the limit on processes.</summary>
+    public Action<Thread> StartThread { get; init; } = thread => thread.Start();
+
     /// <summary>Sets the limit in bytes. The first limit other than 0 starts the loading of the file.</summary>
     public void SetMaxSize(int maxSize)
     {
@@ -170,7 +173,23 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
         {
             _diskWork = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _diskBusySince = Instant.Now(clock);
-            new Thread(DoDiskWork) { IsBackground = true, Name = "haagent-events" }.Start();
+
+            // The caller may be the HA loop just before a fence, and Thread.Start waits until the new thread runs.
+            _ = Task.Run(StartDiskThread);
+        }
+    }
+
+    private void StartDiskThread()
+    {
+        try
+        {
+            StartThread(new Thread(DoDiskWork) { IsBackground = true, Name = "haagent-events" });
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            // The limit on processes is shared with PostgreSQL, so a burst of connections can exhaust it.
+            OnDiskFailure("the agent cannot start a thread");
+            _ = TakeDiskWork(hasFailed: true);
         }
     }
 
@@ -186,7 +205,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             catch (Exception e) when (e is not OutOfMemoryException)
             {
                 hasFailed = true;
-                OnDiskFailure(e);
+                OnDiskFailure(e.Message);
             }
         }
     }
@@ -207,12 +226,12 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
         }
     }
 
-    private void OnDiskFailure(Exception failure)
+    private void OnDiskFailure(string cause)
     {
         lock (_lock)
         {
             var access = _isLoaded ? "written" : "read";
-            var problem = $"{file.Location} cannot be {access}, so events are kept only in memory: {failure.Message}";
+            var problem = $"{file.Location} cannot be {access}, so events are kept only in memory: {cause}";
             if (_writeProblem is null)
             {
                 JournalLog.JournalProblem(logger, problem);
