@@ -23,9 +23,14 @@ internal sealed class SharedEventResolver(
 )
 {
     /// <summary>
-    /// With growing intervals, the polls last for more than two minutes, which covers a slow promotion.
+    /// How often to ask for an event that a reachable member does not have yet. These polls take about six seconds.
     /// </summary>
-    private const int MaxCopyRounds = 60;
+    private const int RoundsPerPredecessor = 12;
+
+    /// <summary>
+    /// The additional polls for a leader change. With growing intervals, they cover a promotion of two minutes.
+    /// </summary>
+    private const int PromotionRounds = 48;
 
     private static readonly TimeSpan CopyInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -39,20 +44,24 @@ internal sealed class SharedEventResolver(
     {
         var predecessors = shared.Reporters.TakeWhile(member => member.Name != self).ToList();
         var unreachableRounds = 0;
+
         // Each member waits longer than its predecessors, so that only one of them replaces a failed reporter.
+        var maxRounds = (RoundsPerPredecessor * predecessors.Count) + (shared.Takeover is null ? 0 : PromotionRounds);
         for (var round = 1; unreachableRounds < 2 * predecessors.Count; round++)
         {
-            if (round > MaxCopyRounds)
-            {
-                return (await CompleteAsync(shared), false);
-            }
-
             await Task.Delay(CopyInterval * Math.Max(1, round / 6), clock, exiting);
             var pages = await Task.WhenAll(predecessors.Select(member => FindEventAsync(member, shared.Draft.Id)))
                 .WaitAsync(exiting);
             if (pages.SelectMany(page => page?.Events ?? []).FirstOrDefault() is { } copy)
             {
                 return (copy, false);
+            }
+
+            if (round == maxRounds)
+            {
+                // The predecessors have missed the event, or have seen it in a snapshot with another order of
+                // reporters. However, one whose journal is disabled or incomplete has probably reported it.
+                return (await CompleteAsync(shared), pages.All(page => page?.Problem is null));
             }
 
             unreachableRounds = pages.All(page => page is null) ? unreachableRounds + 1 : 0;
