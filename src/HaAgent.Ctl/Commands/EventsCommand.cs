@@ -98,12 +98,8 @@ internal sealed partial class EventsCommand : CtlCommand
         }
 
         var events = Select(all).TakeLast((int)Math.Min(limit, int.MaxValue)).ToList();
-        foreach (
-            var absent in events
-                .Select(entry => entry.PreviousLeader ?? entry.Member)
-                .Distinct()
-                .Where(member => !feed.Contains(member))
-        )
+        var mentioned = events.Select(entry => entry.PreviousLeader ?? entry.Member).Distinct();
+        foreach (var absent in mentioned.Where(member => !feed.Contains(member)))
         {
             context.Log.Warning($"Member {absent}: its own events are missing, because it has left the cluster");
         }

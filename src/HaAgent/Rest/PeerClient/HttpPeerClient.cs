@@ -200,17 +200,6 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _stop.Cancel();
-        _client.Dispose();
-        _stop.Dispose();
-    }
-
-    private static bool IsRequestFailure(Exception e) =>
-        e is HttpRequestException or SocketException or IOException or OperationCanceledException;
-
-    /// <summary>Returns the member's REST API URL, or null if it is not an absolute HTTP or HTTPS URL.</summary>
     /// <summary>Sends a GET request for a path without the leading slash. Network errors are not thrown.</summary>
     /// <returns>The body, whatever the status code; or else the reason why there is none.</returns>
     public async Task<(string? Body, PeerFailure? Failure)> GetAsync(Member member, string path, TimeSpan timeout)
@@ -240,6 +229,17 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         }
     }
 
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _client.Dispose();
+        _stop.Dispose();
+    }
+
+    private static bool IsRequestFailure(Exception e) =>
+        e is HttpRequestException or SocketException or IOException or OperationCanceledException;
+
+    /// <summary>Returns the member's REST API URL, or null if it is not an absolute HTTP or HTTPS URL.</summary>
     private static Uri? ParseApiUrl(PeerAddress peer) =>
         Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 
