@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -111,22 +112,25 @@ public sealed partial class SecretRedactor
                     : ReplaceWord(rest, secret)
             );
 
+    /// <remarks>A password such as <c>postgres</c> can occur in every line, so the text is copied only once.</remarks>
     private static string ReplaceWord(string text, string word)
     {
+        var result = new StringBuilder();
+        var copiedLength = 0;
         var index = text.IndexOf(word, StringComparison.Ordinal);
         while (index >= 0)
         {
-            var next = index + word.Length;
-            if (!IsInWord(index - 1) && !IsInWord(next))
+            var end = index + word.Length;
+            if (!IsInWord(index - 1) && !IsInWord(end))
             {
-                text = string.Concat(text.AsSpan(0, index), Mask, text.AsSpan(next));
-                next = index + Mask.Length;
+                result.Append(text, copiedLength, index - copiedLength).Append(Mask);
+                copiedLength = end;
             }
 
-            index = text.IndexOf(word, next, StringComparison.Ordinal);
+            index = text.IndexOf(word, end, StringComparison.Ordinal);
         }
 
-        return text;
+        return copiedLength == 0 ? text : result.Append(text.AsSpan(copiedLength)).ToString();
 
         bool IsInWord(int position) => position >= 0 && position < text.Length && char.IsLetterOrDigit(text[position]);
     }
@@ -254,8 +258,14 @@ public sealed partial class SecretRedactor
     )]
     private static partial Regex LabeledSecret();
 
-    /// <summary>The event of a configuration change quotes values that the configuration may no longer have.</summary>
-    [GeneratedRegex("""(?<key>( set to| changed from( [^\s"\[]{1,30} to)?| \(was) )["\[].*""", AnyCase)]
+    /// <summary>
+    /// The event of a configuration change quotes values that the configuration may no longer have. So does the log
+    /// message about a changed parameter of an extension.
+    /// </summary>
+    [GeneratedRegex(
+        """(?<key>( set to| changed from( [^\s"\[]{1,30} to)?| \(was) )["\[].*|(?<key>\bChanged \w+\.\S+ from )'.*""",
+        AnyCase
+    )]
     private static partial Regex ChangedSetting();
 
     /// <summary>Matches up to the first label of a line. A line that begins with a tab continues a message.</summary>

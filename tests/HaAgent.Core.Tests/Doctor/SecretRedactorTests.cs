@@ -53,6 +53,7 @@ public class SecretRedactorTests
     [InlineData("""{"api_key": "hunter2"}""")]
     [InlineData("ALTER ROLE a PASSWORD 'hunter2'")]
     [InlineData("ttl changed from 30 to 20, app.license removed (was \"hunter2\")")]
+    [InlineData("Changed app.license from 'hunter2' to 'renewed'")]
     [InlineData("tool --password hunter2")]
     [InlineData("POST https://chat.example/hooks/hunter2 failed")]
     [InlineData("postgres://a:hunter2@b/c")]
@@ -63,6 +64,20 @@ public class SecretRedactorTests
         redactor.MaskConfiguration(Parse("""{"password": "password"}"""));
 
         Assert.DoesNotContain("hunter2", redactor.RedactText(text), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void CopiesTheLogOnlyAFewTimes_WhenShortPasswordOccursInEveryLine()
+    {
+        var redactor = new SecretRedactor();
+        redactor.MaskConfiguration(Parse("""{"password": "postgres"}"""));
+        var log = string.Concat(Enumerable.Repeat("postgres runs postgresql\n", 5000));
+
+        var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
+        var redacted = redactor.RedactText(log);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - allocatedBefore, 0, 100L * log.Length);
+        Assert.Equal(log.Replace("postgres ", "<masked> ", StringComparison.Ordinal), redacted);
     }
 
     [Fact]
