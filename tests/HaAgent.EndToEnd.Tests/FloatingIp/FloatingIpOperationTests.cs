@@ -24,6 +24,7 @@ public class FloatingIpOperationTests : FloatingIpTestBase
             await AssertAddressesAreNoSourceAsync(first);
             await RestartAgentAsync(first);
             await SwitchOverAsync(first);
+            await AssertRestoredWithCurrentMacAddressAsync(GetOther(first));
             await AssertConflictIsReportedAsync(GetOther(first));
             await AssertHostProblemsAreReportedAsync(first);
             await AssertClientsAreRefusedAfterRemovalAsync(GetOther(first));
@@ -137,6 +138,33 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         var gap = FormattableString.Invariant($"{writer.GetLongestInterruption().Duration.TotalSeconds:0.00} s");
         TestArtifacts.RecordMeasurement("write gap of a switchover through the floating IP address", gap, "0.5 s");
         await AssertNoRowsLostAsync(writer, GetOther(old));
+    }
+
+    private async Task AssertRestoredWithCurrentMacAddressAsync(TestNode primary)
+    {
+        const string Mac = "02:00:00:00:00:77";
+        var (host, neighbor) = (Network[primary.Name], Network[GetOther(primary).Name]);
+        var address = Network.FloatingAddress;
+
+        // An announcement only updates an existing entry. This entry is unused, so nothing else can update it.
+        await neighbor.RunIpAsync(
+            "neigh",
+            "replace",
+            address,
+            "dev",
+            "eth0",
+            "lladdr",
+            Mac[..^1] + "0",
+            "nud",
+            "stale"
+        );
+        await host.RunIpAsync("link", "set", "eth0", "address", Mac);
+        await host.RunIpAsync("address", "delete", address + "/32", "dev", "eth0");
+
+        await WaitForAddressesAsync(primary, 2);
+        await Eventually.HoldsAsync("the new MAC address is announced", LongTimeout, async () =>
+            (await neighbor.RunIpAsync("neigh", "show", address)).Contains(Mac, StringComparison.Ordinal)
+        );
     }
 
     private async Task AssertConflictIsReportedAsync(TestNode primary)

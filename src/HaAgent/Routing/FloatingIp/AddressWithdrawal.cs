@@ -64,9 +64,10 @@ internal sealed class AddressWithdrawal(IPAddress address, ILogger logger) : IDi
 
     private static void SendResets(PacketSocket socket)
     {
+        var macAddress = socket.ReadMacAddress();
         foreach (var frame in socket.Receive())
         {
-            if (EthernetFrames.CreateReset(socket.MacAddress, frame) is { } reset)
+            if (EthernetFrames.CreateReset(macAddress, frame) is { } reset)
             {
                 socket.Send(reset);
             }

@@ -73,7 +73,7 @@ internal sealed class NeighborDiscovery(IPAddress address, int interfaceIndex) :
 
         if (now >= _nextAnnouncementAt)
         {
-            _socket?.Send(EthernetFrames.CreateAnnouncement(_socket.MacAddress, _address));
+            _socket?.Send(EthernetFrames.CreateAnnouncement(_socket.ReadMacAddress(), _address));
             _announcementsDue--;
             _nextAnnouncementAt = now + AnnouncementSpacing;
         }
@@ -104,7 +104,7 @@ internal sealed class NeighborDiscovery(IPAddress address, int interfaceIndex) :
             _socket?.Receive(); // Earlier frames may be from a host that has removed the address since.
         }
 
-        _socket?.Send(EthernetFrames.CreateProbe(_socket.MacAddress, _address));
+        _socket?.Send(EthernetFrames.CreateProbe(_socket.ReadMacAddress(), _address));
         _probesSent++;
         _nextProbeAt = now + ProbeSpacing;
     }

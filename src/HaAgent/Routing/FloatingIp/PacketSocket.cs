@@ -23,15 +23,14 @@ internal sealed class PacketSocket : IDisposable
     private const ushort JumpIfEqual = 0x15;
     private const ushort Return = 0x06;
 
-    private PacketSocket(int descriptor, int interfaceIndex, byte[] macAddress) =>
-        (Descriptor, InterfaceIndex, MacAddress) = (descriptor, interfaceIndex, macAddress);
+    /// <summary>
+    /// The size of <c>struct sockaddr_ll</c>: family, protocol, interface index, hardware type, two bytes, and address.
+    /// </summary>
+    private const int NameSize = 20;
+
+    private PacketSocket(int descriptor) => Descriptor = descriptor;
 
     public int Descriptor { get; }
-
-    public int InterfaceIndex { get; }
-
-    /// <summary>The hardware address of the interface.</summary>
-    public byte[] MacAddress { get; }
 
     /// <summary>Opens a socket. Returns null if the interface does not use Ethernet frames.</summary>
     public static PacketSocket? Open(int interfaceIndex, FrameFilter filter)
@@ -43,16 +42,13 @@ internal sealed class PacketSocket : IDisposable
         {
             Attach(descriptor, filter);
 
-            // struct sockaddr_ll has the family, protocol, interface index, hardware type, two bytes, and the address.
-            var name = new byte[20];
-            var size = name.Length;
+            var name = new byte[NameSize];
             name[0] = Libc.AF_PACKET;
             BinaryPrimitives.WriteUInt16BigEndian(name.AsSpan(2), filter.Protocol);
             BitConverter.TryWriteBytes(name.AsSpan(4), interfaceIndex);
-            Check(Libc.bind(descriptor, name, size));
-            Check(Libc.getsockname(descriptor, name, ref size));
-            var isEthernet = BitConverter.ToUInt16(name, 8) == Libc.ARPHRD_ETHER;
-            socket = isEthernet ? new PacketSocket(descriptor, interfaceIndex, name[12..18]) : null;
+            Check(Libc.bind(descriptor, name, name.Length));
+            var isEthernet = BitConverter.ToUInt16(ReadName(descriptor), 8) == Libc.ARPHRD_ETHER;
+            socket = isEthernet ? new PacketSocket(descriptor) : null;
             return socket;
         }
         finally
@@ -63,6 +59,9 @@ internal sealed class PacketSocket : IDisposable
             }
         }
     }
+
+    /// <summary>Returns the interface's MAC address. That of a bridge or a bond can change at any time.</summary>
+    public byte[] ReadMacAddress() => ReadName(Descriptor)[12..18];
 
     /// <summary>Sends a frame. If the queue of the interface is full, the frame is lost.</summary>
     public void Send(ReadOnlySpan<byte> frame)
@@ -94,6 +93,14 @@ internal sealed class PacketSocket : IDisposable
     }
 
     public void Dispose() => _ = Libc.close(Descriptor);
+
+    private static byte[] ReadName(int descriptor)
+    {
+        var name = new byte[NameSize];
+        var size = name.Length;
+        Check(Libc.getsockname(descriptor, name, ref size));
+        return name;
+    }
 
     private static unsafe void Attach(int descriptor, FrameFilter filter)
     {
