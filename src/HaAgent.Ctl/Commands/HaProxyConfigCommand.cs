@@ -86,6 +86,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             StatsPort = GetPort(args, StatsPort, 7000),
             BindAddress = GetBindAddress(args),
             UsesPooler = poolerPort is not null,
+            UsesPush = !options.Sockets.IsEmpty,
             AdminSockets = GetAdminSockets(args, options),
         };
         RequireDistinctPorts(layout);
@@ -142,7 +143,8 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             var target => target == "pgbouncer",
         };
 
-        // The name of a Unix socket ends with the port, as in .s.PGSQL.6432.
+        // The name of a Unix socket ends with the port, as in .s.PGSQL.6432. A number below 256 is the end of an IPv4
+        // address without a port.
         var port = ValueParsers.ParseInteger(ValueParsers.GetText(pooler?["address"])?.Split(':', '.')[^1]);
         var isPortKnown = port is >= 256 and <= ushort.MaxValue;
         return (usesPooler, isPortKnown) switch

@@ -116,6 +116,12 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
             yield return string.Join(' ', GetTlsOptions(member.Api.Host));
         }
 
+        // If the agents report changes of role, faster checks would only close all sessions when an agent restarts.
+        if (layout.UsesPush || member.AgentPort is not null)
+        {
+            yield return "fastinter 1s";
+        }
+
         // The agent check keeps a replica out of the write backend, so one passed HTTP check is sufficient.
         if (member.AgentPort is { } port)
         {

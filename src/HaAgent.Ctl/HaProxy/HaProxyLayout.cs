@@ -19,6 +19,9 @@ internal sealed record HaProxyLayout
     /// <summary>Whether clients are sent to PgBouncer instead of PostgreSQL.</summary>
     public bool UsesPooler { get; init; }
 
+    /// <summary>Whether the agents push changes of role to HAProxy.</summary>
+    public bool UsesPush { get; init; }
+
     public IReadOnlyList<HaProxySocket> AdminSockets { get; init; } = [];
 
     /// <summary>The addresses that may connect to a TCP admin socket.</summary>

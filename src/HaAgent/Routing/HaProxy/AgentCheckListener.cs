@@ -63,16 +63,14 @@ internal sealed class AgentCheckListener(StatusCache status, TimeProvider clock,
         // A new connection closes the oldest one, so that idle clients can neither block HAProxy nor exhaust the file
         // descriptors.
         var recent = new Socket?[MaxConnections];
+        var slot = 0;
         using (listener)
         {
-            for (
-                var slot = 0;
-                await AcceptAsync(listener, cancellationToken) is { } client;
-                slot = (slot + 1) % MaxConnections
-            )
+            while (await AcceptAsync(listener, cancellationToken) is { } client)
             {
                 recent[slot]?.Dispose();
                 recent[slot] = client;
+                slot = (slot + 1) % MaxConnections;
                 _ = AnswerAsync(client);
             }
         }
