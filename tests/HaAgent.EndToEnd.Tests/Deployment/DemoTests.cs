@@ -17,6 +17,31 @@ public class DemoTests
     [Fact]
     public async Task FailsOver_WithBusyPortsAndSpaceInPathAsUnprivilegedUser()
     {
+        var result = await RunDemoAsync("--failover");
+
+        Assert.Equal(
+            ["a", "b", "c"],
+            FindMatches(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$")
+        );
+        Assert.Single(FindMatches(result, "^  writable: ([abc])$"));
+        Assert.Single(FindMatches(result, "^(Failover succeeded)"));
+    }
+
+    [Fact]
+    public async Task SwitchesOverWithoutFailedTransactions()
+    {
+        _ = InstalledPrograms.PgBouncer;
+
+        var result = await RunDemoAsync("--switchover");
+
+        Assert.Equal(["1", "2", "3", "4", "5"], FindMatches(result, @"^  Switchover (\d) of 5"));
+        Assert.Equal(["0"], FindMatches(result, @"^Failed transactions: +(\d+)$"));
+        Assert.Single(FindMatches(result, @"^Longest wait: +(\d+\.\d\d) s$"));
+    }
+
+    /// <summary>Runs the demo as an unprivileged user, and asserts that it succeeds and cleans up.</summary>
+    private static async Task<CommandResult> RunDemoAsync(string mode)
+    {
         // These properties skip the test if the DCS, HAProxy or PostgreSQL is not installed. The demo runs in a
         // separate process and could only fail.
         var usesConsul = TestDcs.Selected == TestDcsKind.Consul;
@@ -32,7 +57,7 @@ public class DemoTests
         {
             result = await CommandRunner.RunAsync(
                 executable,
-                ["--failover", "--dcs", usesConsul ? "consul" : "etcd"],
+                [mode, "--dcs", usesConsul ? "consul" : "etcd"],
                 TimeSpan.FromSeconds(150),
                 environment: new Dictionary<string, string?>
                 {
@@ -51,17 +76,12 @@ public class DemoTests
 
         Assert.True(result.ExitCode == 0, result.Out + result.Err);
         Assert.Equal("", result.Err);
-        Assert.Equal(
-            ["a", "b", "c"],
-            FindMatches(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$")
-        );
-        Assert.Single(FindMatches(result, "^  writable: ([abc])$"));
-        Assert.Single(FindMatches(result, "^(Failover succeeded)"));
         Assert.All(FindMatches(result, @"(?:-p |127\.0\.0\.1:)(\d+)"), port =>
             Assert.DoesNotContain(int.Parse(port, null), PreferredPorts)
         );
         Assert.Empty(LinuxProcesses.FindByWorkingDirectory(directory.Path));
         Assert.Empty(Directory.EnumerateFileSystemEntries(directory.GetFilePath("run")));
+        return result;
     }
 
     private static List<string> FindMatches(CommandResult result, string pattern) =>
