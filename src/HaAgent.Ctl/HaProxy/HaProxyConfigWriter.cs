@@ -78,11 +78,13 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
         yield return "    balance roundrobin";
         yield return $"    option httpchk OPTIONS {backend.Check.Target}";
         yield return "    http-check expect status 200";
-        if (layout.UsesPooler && backend.Check.Kind != HaProxyCheckKind.Reader)
+        var keepsSessions = layout.UsesPooler && backend.Check.Kind != HaProxyCheckKind.Reader;
+        if (keepsSessions)
         {
             yield return "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
-            yield return "    # Only the connections to a lost host are closed, after 10 s without an acknowledgement.";
-            yield return "    default-server tcp-ut 10s";
+            yield return "    # Only the connections to a lost host are closed, after 30 s without an acknowledgement.";
+            yield return "    srvtcpka-idle 10s";
+            yield return "    srvtcpka-intvl 5s";
         }
         else
         {
@@ -94,9 +96,12 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
             yield return $"    default-server agent-inter 100ms agent-send \"{backend.Check.Target}\\n\"";
         }
 
+        // HAProxy 2.6 ignores tcp-ut on a default-server line. The timeout must exceed a pause of the poolers, because
+        // it also applies while a pooler does not read a long query.
+        var timeout = keepsSessions ? " tcp-ut 30s" : "";
         foreach (var member in layout.Members)
         {
-            yield return "    " + string.Join(' ', GetServerOptions(member));
+            yield return "    " + string.Join(' ', GetServerOptions(member)) + timeout;
         }
     }
 

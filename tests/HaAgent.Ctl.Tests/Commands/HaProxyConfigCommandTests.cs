@@ -78,6 +78,7 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.Contains("server n0 10.0.0.1:6433 ", write, StringComparison.Ordinal);
         Assert.Contains("server n1 10.0.1.2:7432 check port 8008 addr 10.0.0.2", write, StringComparison.Ordinal);
         Assert.DoesNotContain("shutdown-sessions", write, StringComparison.Ordinal);
+        Assert.Matches("\n    server n0 .* tcp-ut 30s\n", write);
     }
 
     [Fact]
