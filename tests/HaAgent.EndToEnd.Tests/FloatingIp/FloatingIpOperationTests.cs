@@ -116,6 +116,9 @@ public class FloatingIpOperationTests : FloatingIpTestBase
             }
         );
         var clients = await Task.WhenAll(BothAddresses.Select(address => WaitForConnectionAsync(address, 5353)));
+
+        // Each writer starts with the id 1, so the rows of the previous writer would cause duplicate keys.
+        await old.QueryAsync($"TRUNCATE {WriterClient.Table}");
         await using var writer = Cluster.StartWriterThroughFloatingIp(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
