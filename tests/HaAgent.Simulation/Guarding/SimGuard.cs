@@ -58,9 +58,8 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
     public long LastDeadline { get; private set; }
 
     /// <summary>
-    /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. Provisional
-    /// authority, after an agent restart or a DCS rollback, knows only the deadline. In that case, this is the deadline
-    /// plus the smallest margin.
+    /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. An agent that adopts a
+    /// running server has no lease yet. In that case, this is the inherited deadline plus the margin.
     /// </summary>
     public long LastLeaseEnd { get; private set; }
 
@@ -128,9 +127,17 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
         }
 
         Margin = margin;
+        if (leaseId == 0)
+        {
+            LastLeaseEnd = Math.Max(LastLeaseEnd, deadlineTicks + margin.Ticks);
+        }
+        else if (deadlineTicks != LastDeadline)
+        {
+            // After a DCS rollback, the agent repeats its last deadline without the lease expiry, which still applies.
+            LastLeaseEnd = leaseEndTicks;
+        }
+
         LastDeadline = deadlineTicks;
-        var leaseEnd = deadlineTicks + margin.Ticks;
-        LastLeaseEnd = leaseId != 0 ? leaseEnd : Math.Max(LastLeaseEnd, leaseEnd);
         LastSetAt = host.World.Time.Now;
         RecordWritten?.Invoke(previousState, State);
         DeadlineSet?.Invoke(leaseEndTicks, leaseId);
