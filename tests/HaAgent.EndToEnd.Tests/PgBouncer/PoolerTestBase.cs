@@ -63,6 +63,11 @@ public abstract class PoolerTestBase : ClusterTestBase, IAsyncLifetime
                     .AsArray()
                     .Any(member => (string?)member!["name"] == node.Name && (string?)member["state"] == "streaming")
             );
+
+            // A former primary is not a candidate until it has compared its timeline with the leader's.
+            await Eventually.HoldsAsync($"{node.Name} follows the leader", LongTimeout, async () =>
+                (await node.GetDecisionReasonAsync())?.Contains("following a leader", StringComparison.Ordinal) == true
+            );
         }
     }
 
