@@ -34,9 +34,11 @@ public class LogicalSlotCommandTests
             "--force",
             "--allow-slot-loss"
         );
-        Assert.Contains(
-            """POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}""",
-            leader.Requests
+        Assert.Collection(
+            leader.Requests,
+            note => Assert.StartsWith("POST /events/notes ", note, StringComparison.Ordinal),
+            request =>
+                Assert.Equal("""POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}""", request)
         );
     }
 
