@@ -50,7 +50,7 @@ internal sealed class EventNotebook(TimeProvider clock)
         var isServed = false;
         while (!isServed && _stop is { IsReleased: true } stop && Instant.Now(clock) < stop.FencedAt + SuccessorTimeout)
         {
-            // The last delay leaves time for sending the response.
+            // Wait once more after the new leader has requested the notes, so that the response is sent.
             isServed = _servedStop == stop;
             await Task.Delay(PollInterval, clock);
         }

@@ -62,7 +62,7 @@ internal sealed class NeighborDiscovery(IPAddress address, int interfaceIndex) :
         {
             ContinueCheck(now);
 
-            // The announcement after each check repairs the caches of hosts that have missed the earlier ones.
+            // Announce again after each conflict check, for hosts whose neighbor cache missed an announcement.
             _announcementsDue = Math.Max(_announcementsDue, _probesSent == 0 ? 1 : 0);
         }
 

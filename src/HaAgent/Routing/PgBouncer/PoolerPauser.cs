@@ -74,7 +74,7 @@ internal sealed class PoolerPauser(
         ?? cluster
             .Members.Select(member => PoolerAddress.FromConnUrl(member.ConnUrl))
             .OfType<PoolerAddress>()
-            // Without a list of poolers, the options always have a local one.
+            // Address is not null: the settings require a local pooler if they list no poolers.
             .Select(server => server with { Port = options.Address!.Port })
             .Distinct();
 
