@@ -1,6 +1,6 @@
 using System.Net;
 using HaAgent.Core.Cluster;
-using HaAgent.Rest.AccessControl;
+using HaAgent.Runtime;
 
 namespace HaAgent.Startup;
 
