@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using HaAgent.Core.Model;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
 using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
@@ -31,6 +32,8 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
     private CancellationTokenSource _cancellation = new();
     private Task<ConnectionOutcome>? _first;
     private Task<ConnectionOutcome>? _retry;
+    private NpgsqlDataSource? _dataSource;
+    private (PostmasterPidFile?, PostgresEffectiveConfiguration?) _dataSourceInputs;
 
     /// <summary>Starts an attempt if necessary, and waits for an outcome until the deadline.</summary>
     public async Task<ConnectionOutcome> CheckAsync(PostmasterPidFile? pidFile, Instant deadline)
@@ -63,12 +66,18 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
     {
         if (_first is not null || _retry is not null)
         {
-            Dispose();
+            CancelAttempts();
             (_cancellation, _first, _retry) = (new CancellationTokenSource(), null, null);
         }
     }
 
     public void Dispose()
+    {
+        CancelAttempts();
+        _dataSource?.Dispose();
+    }
+
+    private void CancelAttempts()
     {
         _cancellation.Cancel();
         _cancellation.Dispose();
@@ -94,9 +103,7 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
     {
         try
         {
-            var source = new SessionSource(() =>
-                connections.CreateLocalSourceWithoutTimeouts(pidFile, ApplicationName)
-            );
+            var source = new SessionSource(() => GetDataSource(pidFile)) { IsShared = true };
             await using var session = await SqlSession.OpenAsync(source, clock, timeout, cancellationToken);
             var rows = await session.QueryAsync(PostgresQueries.AwaitedWal);
             return new ConnectionOutcome(HasResponded: true, AwaitedWal: rows[0][0] as string);
@@ -110,6 +117,21 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
             // Any other failure, such as a refused connection or a TLS error, is not evidence of a hang.
             return new ConnectionOutcome(HasResponded: !IsMissingResponse(e));
         }
+    }
+
+    /// <summary>Reuses the data source, because creating one takes a fifth of an idle agent's CPU time.</summary>
+    private NpgsqlDataSource GetDataSource(PostmasterPidFile? pidFile)
+    {
+        var inputs = (pidFile, connections.Configuration);
+        if (_dataSource is null || inputs != _dataSourceInputs)
+        {
+            var previous = _dataSource;
+            _dataSource = connections.CreateLocalSourceWithoutTimeouts(pidFile, ApplicationName);
+            _dataSourceInputs = inputs;
+            previous?.Dispose();
+        }
+
+        return _dataSource;
     }
 
     // If the postmaster accepts no connections, its listen queue fills up. A connection to a Unix socket then fails

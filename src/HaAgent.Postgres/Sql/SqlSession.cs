@@ -102,10 +102,18 @@ internal sealed class SqlSession : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _connection.DisposeAsync();
-        await _dataSource.DisposeAsync();
+        await CloseAsync();
         _linked.Dispose();
         _deadline.Dispose();
+    }
+
+    private async Task CloseAsync()
+    {
+        await _connection.DisposeAsync();
+        if (!_source.IsShared)
+        {
+            await _dataSource.DisposeAsync();
+        }
     }
 
     private async Task<bool> ConnectAsync(CancellationToken cancellationToken)
@@ -117,8 +125,7 @@ internal sealed class SqlSession : IAsyncDisposable
         }
         catch (PostgresException e) when (_source.GetFallback(e) is { } fallback)
         {
-            await _connection.DisposeAsync();
-            await _dataSource.DisposeAsync();
+            await CloseAsync();
             _source = fallback;
             _dataSource = fallback.Create();
             _connection = _dataSource.CreateConnection();
