@@ -338,6 +338,8 @@ internal sealed class PostgresConnections(
             Timeout = ConnectTimeoutSeconds,
             CommandTimeout = 0, // every command has a deadline of its own
             CancellationTimeout = -1, // a hung server would not answer a cancel request either
+            // The default costs an extra connection and backend process for each login, although GSSAPI is not enabled.
+            GssEncryptionMode = GssEncryptionMode.Disable,
             // Like libpq, never use TLS on a Unix socket.
             SslMode = host.StartsWith('/') ? SslMode.Disable : GetSslMode(user),
         };
