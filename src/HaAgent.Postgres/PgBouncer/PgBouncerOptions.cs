@@ -85,6 +85,7 @@ public sealed record PgBouncerOptions
             TerminatesOnTimeout = ReadTerminatesOnTimeout(section),
             User = ReadUser(section),
         };
+        RejectLoopbackPoolers(options, section, localConfiguration);
         return options is { Address: null, Poolers: null }
             ? throw new ConfigurationException(
                 Section,
@@ -92,6 +93,23 @@ public sealed record PgBouncerOptions
                 "names no pooler. Set databases_file, address or poolers."
             )
             : options;
+    }
+
+    /// <summary>A member on another host would resume its own pooler instead, and leave this one paused.</summary>
+    private static void RejectLoopbackPoolers(PgBouncerOptions options, JsonObject section, JsonObject root)
+    {
+        var connectAddress = ValueParsers.GetText((root["postgresql"] as JsonObject)?["connect_address"]);
+        if (
+            options.Poolers?.FirstOrDefault(pooler => pooler.IsLoopback) is { } loopback
+            && PoolerAddress.Parse(connectAddress ?? "") is { IsLoopback: false }
+        )
+        {
+            throw CreateError(
+                section,
+                "poolers",
+                $"lists {loopback}, which the other members cannot reach to resume it. Use the address of this host."
+            );
+        }
     }
 
     private static PoolerAddress? ReadAddress(JsonObject section)

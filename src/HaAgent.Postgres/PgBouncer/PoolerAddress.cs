@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using HaAgent.Core.Formats;
 
 namespace HaAgent.Postgres.PgBouncer;
@@ -10,6 +11,9 @@ public sealed record PoolerAddress(string Host, int Port)
     private const int DefaultPoolerPort = 6432;
     private const int DefaultPostgresPort = 5432;
     private const string SocketPrefix = ".s.PGSQL.";
+
+    internal bool IsLoopback =>
+        Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
     /// <summary>Parses a pooler's <c>HOST</c> or <c>HOST:PORT</c>. Returns null if the text is invalid.</summary>
     public static PoolerAddress? Parse(string text) => Create(ValueParsers.ParseHostAndPort(text, DefaultPoolerPort));

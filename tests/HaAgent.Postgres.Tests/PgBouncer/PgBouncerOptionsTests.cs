@@ -39,6 +39,26 @@ public class PgBouncerOptionsTests
         Assert.Equal(TimeSpan.FromMilliseconds(500), options.PauseTimeout);
     }
 
-    private static PgBouncerOptions Read(string section) =>
-        PgBouncerOptions.Read(new() { ["haagent"] = new JsonObject { ["pgbouncer"] = JsonNode.Parse(section) } })!;
+    [Theory]
+    [InlineData("127.0.0.1:6432")]
+    [InlineData("[::1]:6432")]
+    [InlineData("localhost:6432")]
+    public void RejectsLoopbackPooler_UnlessTheMembersShareOneHost(string pooler)
+    {
+        var section = $$"""{"poolers": ["10.0.0.2", "{{pooler}}"]}""";
+
+        var error = Assert.Throws<ConfigurationException>(() => Read(section, connectAddress: "10.0.0.1:5432"));
+
+        Assert.Contains($"lists {pooler}", error.Message, StringComparison.Ordinal);
+        Assert.Equal(2, Read(section).Poolers!.Value.Length);
+    }
+
+    private static PgBouncerOptions Read(string section, string connectAddress = "127.0.0.1:5432") =>
+        PgBouncerOptions.Read(
+            new()
+            {
+                ["postgresql"] = new JsonObject { ["connect_address"] = connectAddress },
+                ["haagent"] = new JsonObject { ["pgbouncer"] = JsonNode.Parse(section) },
+            }
+        )!;
 }
