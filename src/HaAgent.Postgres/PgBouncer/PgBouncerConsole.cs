@@ -10,7 +10,11 @@ namespace HaAgent.Postgres.PgBouncer;
 /// <summary>A row of <c>SHOW DATABASES</c>.</summary>
 /// <param name="Server">The address to which the pooler connects.</param>
 /// <param name="Connections">The number of open server connections.</param>
-public sealed record PooledDatabase(string Name, PoolerAddress Server, int Connections, bool IsPaused);
+public sealed record PooledDatabase(string Name, PoolerAddress Server, int Connections, bool IsPaused)
+{
+    /// <summary>The effective <c>min_pool_size</c>.</summary>
+    public int MinPoolSize { get; init; }
+}
 
 /// <summary>A client of one PgBouncer's admin console. It connects on first use, and again after a failure.</summary>
 /// <remarks>
@@ -22,6 +26,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     private const string AdminDatabase = "pgbouncer";
     private const int AbandonedLoginSeconds = 10;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly string[] HarmlessResumeErrors = ["not paused", "no such database"];
 
     private SqlSession? _session;
 
@@ -37,7 +42,10 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
                 new PoolerAddress(row("host"), ToInteger(row("port"))),
                 ToInteger(row("current_connections")),
                 row("paused") == "1"
-            ),
+            )
+            {
+                MinPoolSize = ToInteger(row("min_pool_size")),
+            },
         ];
 
     /// <summary>Returns the databases for which a server connection is being opened.</summary>
@@ -71,7 +79,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
 
     /// <summary>Resumes a database. Succeeds if the database is not paused or does not exist.</summary>
     public Task ResumeAsync(string database, CancellationToken cancellationToken) =>
-        ExecuteAsync([$"RESUME {Quote(database)}"], ["not paused", "no such database"], cancellationToken);
+        ExecuteAsync([$"RESUME {Quote(database)}"], HarmlessResumeErrors, cancellationToken);
 
     /// <summary>Closes all client and server connections of a database that is not paused.</summary>
     /// <returns>False if nothing was done, because the database is forwarding a cancel request.</returns>
@@ -93,7 +101,18 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         return true;
     }
 
-    public Task ReloadAsync(CancellationToken cancellationToken) => ExecuteAsync(["RELOAD"], [], cancellationToken);
+    /// <summary>Reloads the configuration, and resumes the given databases as <see cref="ResumeAsync"/> does.</summary>
+    /// <remarks>
+    /// After a reload that changes a database, the next client login opens a server connection, even during a pause.
+    /// PgBouncer then closes that connection, counts it as failed, and opens no other for
+    /// <c>server_login_retry</c>. It handles no login between commands that arrive in one write.
+    /// </remarks>
+    public Task ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken) =>
+        ExecuteAsync(
+            ["RELOAD", .. resumedDatabases.Select(database => $"RESUME {Quote(database)}")],
+            HarmlessResumeErrors,
+            cancellationToken
+        );
 
     /// <summary>Closes the connection. A later command opens a new one.</summary>
     public async ValueTask DisposeAsync()

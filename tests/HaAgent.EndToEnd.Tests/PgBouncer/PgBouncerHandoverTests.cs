@@ -44,6 +44,54 @@ public class PgBouncerHandoverTests : PoolerTestBase
         await AssertDeadPoolerIsReportedAsync(leader);
     }
 
+    [Fact]
+    public async Task NoTransactionFails_WhenClientsLogInDuringSynchronousSwitchovers()
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                UseWitness = false,
+                TtlSeconds = 60,
+                DcsOverrides = new() { ["synchronous_mode"] = true },
+            }
+        );
+
+        // A server connection that a login opens during the pause counts as failed, and then blocks the pool this long.
+        Poolers.AddRange(await PgBouncerServer.StartForEachNodeAsync(Cluster, "server_login_retry = 3600"));
+        var leader = await StartAgentsAsync();
+        using var stop = new CancellationTokenSource();
+        var clients = Task.WhenAll(
+            Poolers.SelectMany(pooler =>
+                new[] { WriteUntilAsync(pooler, stop.Token), LogInUntilAsync(pooler, stop.Token) }
+            )
+        );
+
+        for (var round = 0; round < 3; round++)
+        {
+            await WaitForSyncStandbysAsync(1);
+            Assert.Equal(200, (await SwitchOverAsync(leader)).StatusCode);
+            leader = await WaitUntilServingAsync();
+            foreach (var pooler in Poolers)
+            {
+                await using var connection = await ConnectAsync(pooler);
+                await ExecuteAsync(connection, "SELECT txid_current()");
+            }
+        }
+
+        await stop.CancelAsync();
+        await clients;
+    }
+
+    private async Task LogInUntilAsync(PgBouncerServer pooler, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await using var connection = await ConnectAsync(pooler);
+            await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System, CancellationToken.None);
+        }
+    }
+
     private async Task AssertLongTransactionAbortsAsync(TestNode leader)
     {
         SetOption(leader, "pause_timeout", "200ms");

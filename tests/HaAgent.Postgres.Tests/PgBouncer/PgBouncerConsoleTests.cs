@@ -35,7 +35,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await console.ResumeAsync(Database, Token);
         await console.ResumeAsync(Database, Token);
         await console.ResumeAsync("no \"such\" database", Token);
-        var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync(Token));
+        var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync([], Token));
 
         Assert.Equal([new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true)], paused);
         Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
@@ -89,12 +89,12 @@ public sealed class PgBouncerConsoleTests : IDisposable
     {
         await using var pooler = await StartAsync();
         await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
-        await console.ReloadAsync(Token);
+        await console.ReloadAsync([], Token);
 
         pooler.Process.Freeze();
         _clock.Factor = 0.1;
-        var duringCommand = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync(Token));
-        var duringLogin = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync(Token));
+        var duringCommand = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync([], Token));
+        var duringLogin = await Assert.ThrowsAsync<PgBouncerException>(() => console.ReloadAsync([], Token));
         _clock.Factor = ScaledTimeouts.Generous;
         pooler.Process.Thaw();
 

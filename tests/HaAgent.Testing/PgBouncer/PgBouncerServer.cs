@@ -67,12 +67,17 @@ public sealed class PgBouncerServer : IAsyncDisposable
 
     /// <summary>Starts a pooler for each node, and adds it to the node's configuration file.</summary>
     /// <param name="cluster">A cluster whose agents have not been started.</param>
+    /// <param name="settings">Lines that are appended to the section <c>[pgbouncer]</c>.</param>
     /// <returns>The poolers, in the order of the nodes. The caller disposes them.</returns>
-    public static async Task<PgBouncerServer[]> StartForEachNodeAsync(TestCluster cluster)
+    public static async Task<PgBouncerServer[]> StartForEachNodeAsync(TestCluster cluster, string settings = "")
     {
         var poolers = await Task.WhenAll(
             cluster.Nodes.Select(node =>
-                StartAsync(Path.Join(cluster.RootDirectory, $"pool-{node.Name}"), node.Configuration.SuperuserPassword)
+                StartAsync(
+                    Path.Join(cluster.RootDirectory, $"pool-{node.Name}"),
+                    node.Configuration.SuperuserPassword,
+                    settings
+                )
             )
         );
         foreach (var (node, pooler) in cluster.Nodes.Zip(poolers))

@@ -63,9 +63,10 @@ internal static class PoolerCheck
         try
         {
             var settings = await console.GetSettingsAsync(cancellationToken);
+            var databases = await console.GetDatabasesAsync(cancellationToken);
             return isLocal && options.DatabasesFile is null && options.Poolers?.Contains(address) != true
                 ? []
-                : [.. CheckSettings(address, options, settings)];
+                : [.. CheckSettings(address, options, settings), .. CheckDatabases(address, options, databases)];
         }
         catch (PgBouncerException e)
         {
@@ -100,4 +101,16 @@ internal static class PoolerCheck
             );
         }
     }
+
+    private static IEnumerable<PoolerFinding> CheckDatabases(
+        PoolerAddress address,
+        PgBouncerOptions options,
+        IReadOnlyList<PooledDatabase> databases
+    ) =>
+        from database in databases
+        where database.MinPoolSize > 0 && options.Selects(database.Name)
+        select new PoolerFinding(
+            $"PgBouncer at {address} has min_pool_size = {database.MinPoolSize} for the database {database.Name}. If that database follows the leader, its clients can be rejected after a switchover. Set it to 0",
+            IsError: false
+        );
 }

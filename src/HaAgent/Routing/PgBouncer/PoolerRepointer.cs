@@ -1,6 +1,8 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Runtime;
 
 namespace HaAgent.Routing.PgBouncer;
 
@@ -125,7 +127,8 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
         if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
         {
-            await _console.ReloadAsync(cancellationToken);
+            var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
+            await _console.ReloadAsync(resumed, cancellationToken);
             (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
             databases = await _console.GetDatabasesAsync(cancellationToken);
         }
@@ -151,6 +154,37 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
         return null;
     }
+
+    /// <summary>
+    /// Returns the databases that a former leader has paused in this pooler, and that a reload will point to the
+    /// target. The target cannot have paused them again, because it pauses only databases that point to it.
+    /// </summary>
+    private async Task<IEnumerable<string>> FindPausedByFormerLeaderAsync(
+        PoolerTarget target,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Cluster?.PoolerPause is not { } pause || pause.Leader == target.Name)
+        {
+            return [];
+        }
+
+        var isLocal = await Task.WhenAll(pause.Poolers.Select(pooler => IsLocalAsync(pooler, cancellationToken)));
+        var outdated = databases.Where(database => database.Server != target.Server).Select(database => database.Name);
+
+        // If the entry is not certain, for example behind NAT, PoolerResumer resumes the databases after the reload.
+        return pause.Poolers.Where((_, index) => isLocal[index]).ToList() is [var entry]
+            ? entry.Databases.Intersect(outdated)
+            : [];
+    }
+
+    private async Task<bool> IsLocalAsync(PausedPooler pooler, CancellationToken cancellationToken) =>
+        PoolerAddress.Parse(pooler.Address) is { } listed
+        && listed.Port == address.Port
+        && (await HostAddresses.ResolveAsync(listed.Host, context.Clock, cancellationToken)).Any(
+            HostAddresses.IsLocalAddress
+        );
 
     /// <summary>
     /// A server that was stopped has closed its connections. Connections that are still in use lead to a lost or frozen
