@@ -132,12 +132,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         {
             if (context.IsFirstReport($"{name} {old} {newValue}"))
             {
-                PgLog.ParameterPendingRestart(
-                    context.Log,
-                    name,
-                    SecretMask.MaskParameter(name, old),
-                    SecretMask.MaskParameter(name, newValue)
-                );
+                PgLog.ParameterPendingRestart(context.Log, name, MaskSecrets(name, old), MaskSecrets(name, newValue));
             }
         }
 

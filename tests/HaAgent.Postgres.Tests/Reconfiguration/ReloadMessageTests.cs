@@ -57,6 +57,17 @@ public class ReloadMessageTests
         Assert.Equal(1, CountLogLines(a, $"(max_pred_locks_per_transaction, shared_buffers) {Bypassing}"));
     }
 
+    [Fact]
+    public async Task MasksPendingValuesOfExtensionParameters()
+    {
+        var library = ("shared_preload_libraries", "pg_stat_statements");
+        await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: WithParameters(library));
+        a.Server.Configure(a.Options, WithParameters(library, ("pg_stat_statements.max", "4321")));
+
+        Assert.Single((await ApplyAsync(a)).PendingRestart);
+        Assert.Equal(1, CountLogLines(a, "Changed pg_stat_statements.max from '<masked>' to '<masked>' (restart"));
+    }
+
     private static Task<ApplyResult> ApplyAsync(TestServer server, bool force = false) =>
         server.Server.ApplyAsync(new(IsPrimary: true, Follow: null, force), TestServer.Cancellation);
 
