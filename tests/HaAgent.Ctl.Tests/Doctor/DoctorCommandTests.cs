@@ -128,6 +128,26 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsAMissingGuard_AndALostSlot()
+    {
+        var server = Server with { Slots = [new("cdc", IsActive: false, IsLost: true, RetainedBytes: 0)] };
+        var fencing = new FencingState(IsGuardOff: false, IsGuardMissing: true, null, null);
+
+        var result = await RunJsonAsync(
+            Status("n1"),
+            Diagnosis("n0", node => node with { Server = new(server, null), Fencing = fencing })
+        );
+
+        Assert.Equal(
+            [
+                "critical fencing n1: the lease guard is not running, so this member cannot be the leader",
+                "warning slots n1: the slot cdc has lost WAL that its consumer needs",
+            ],
+            result.Problems
+        );
+    }
+
+    [Fact]
     public async Task ReportsAnAddressThatLeadsToAnotherMember() =>
         Assert.Matches(
             @"warning members n1: \S+ leads to the member n0 of",
