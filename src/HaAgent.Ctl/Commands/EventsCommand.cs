@@ -6,7 +6,6 @@ using System.Text.RegularExpressions;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Events;
 using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
@@ -129,16 +128,12 @@ internal sealed partial class EventsCommand : CtlCommand
             when (name == context.Settings.Scope && context.Settings.FindLocalApiUrl() is { } url)
         {
             context.Log.Warning($"{failure.Message} Using the members that the local agent last saw.");
-            var local = new Member
-            {
-                Name = new NodeName(url),
-                ApiUrl = url,
-                RunsHaAgent = true,
-            };
-            var known = (await MemberSurvey.FetchAsync(context.Api, local, cancellationToken)).KnownMembers;
-            return known.Count == 0
-                ? [local]
-                : known.Select(pair => local with { Name = new(pair.Key), ApiUrl = pair.Value });
+            var (local, others) = await MemberSurvey.AskForMembersAsync(context.Api, url, cancellationToken);
+
+            // Without their member keys, it is unknown which members run Patroni, so all of them are asked.
+            return others
+                .Prepend(new Member { Name = local.Name, ApiUrl = url })
+                .Select(member => member with { RunsHaAgent = true });
         }
     }
 

@@ -25,18 +25,25 @@ internal static class MemberSurvey
         CancellationToken cancellationToken
     )
     {
-        var first = await FetchAsync(api, new Member { Name = NodeName.None, ApiUrl = apiUrl }, cancellationToken);
-        var others = await Task.WhenAll(
-            from known in first.KnownMembers
-            where known.Key != first.Name.Value
-            select FetchAsync(api, new Member { Name = new(known.Key), ApiUrl = known.Value }, cancellationToken)
-        );
-        return
-        [
-            .. others
-                .Append(first.Name.IsNone ? first with { Name = new(apiUrl) } : first)
-                .OrderBy(report => report.Name.Value, StringComparer.Ordinal),
-        ];
+        var (first, others) = await AskForMembersAsync(api, apiUrl, cancellationToken);
+        var reports = await Task.WhenAll(others.Select(member => FetchAsync(api, member, cancellationToken)));
+        return [.. reports.Append(first).OrderBy(report => report.Name.Value, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Requests the report of one agent, which lists the members that it last saw in the DCS.</summary>
+    /// <returns>The report, named by the URL if the agent does not respond, and the other members.</returns>
+    public static async Task<(MemberReport Report, Member[] Others)> AskForMembersAsync(
+        MemberApi api,
+        string apiUrl,
+        CancellationToken cancellationToken
+    )
+    {
+        var report = await FetchAsync(api, new Member { Name = NodeName.None, ApiUrl = apiUrl }, cancellationToken);
+        var others =
+            from known in report.KnownMembers
+            where known.Key != report.Name.Value
+            select new Member { Name = new(known.Key), ApiUrl = known.Value };
+        return (report.Name.IsNone ? report with { Name = new(apiUrl) } : report, [.. others]);
     }
 
     private static async Task<MemberReport> FetchAsync(

@@ -82,6 +82,48 @@ public class EventsCommandTests
     }
 
     [Fact]
+    public async Task AsksTheMembersThatTheLocalAgentKnows_WhenDcsIsUnavailable()
+    {
+        await using var other = new FakeMemberApi((200, $$"""{"cursor":1,"events":[{{Crash}}]}"""));
+        await using var local = new FakeMemberApi(
+            (200, CreateWhyDocument(new() { ["n1"] = other.Url, ["n2"] = FakeMemberApi.UnreachableUrl })),
+            (200, $$"""{"cursor":1,"events":[{{LeaderChange}}]}""")
+        );
+
+        var result = await RunWithoutDcsAsync(local.Url["http://".Length..]);
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(["2", "1"], JsonNode.Parse(result.Out)!.AsArray().Select(entry => (string?)entry!["id"]));
+        Assert.Contains("Using the members that the local agent last saw.", result.Error, Ordinal);
+        Assert.Contains("Member n2: its events are missing", result.Error, Ordinal);
+        Assert.DoesNotContain("has left the cluster", result.Error, Ordinal);
+    }
+
+    [Fact]
+    public async Task NamesTheLocalAgent_WhenItHasNeverReadTheDcs()
+    {
+        await using var local = new FakeMemberApi(
+            (200, CreateWhyDocument([])),
+            (200, $$"""{"cursor":1,"events":[{{LeaderChange}}],"problem":"full"}""")
+        );
+
+        var result = await RunWithoutDcsAsync(local.Url["http://".Length..]);
+
+        Assert.Contains("Member n0: full", result.Error, Ordinal);
+        Assert.DoesNotContain("has left the cluster", result.Error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1:1", "http://127.0.0.1:1/patroni")]
+    public async Task Fails_WhenNeitherDcsNorLocalAgentResponds(string address, string url)
+    {
+        var result = await RunWithoutDcsAsync(address);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains($"Member {url}: its events are missing", result.Error, Ordinal);
+    }
+
+    [Fact]
     public async Task AnnouncesRequestThatGoesToPatroni()
     {
         await using var patroni = new FakeMemberApi((200, "{}"));
@@ -92,6 +134,20 @@ public class EventsCommandTests
         Assert.Equal("", result.Error);
         Assert.StartsWith("POST /events/notes ", Assert.Single(agent.Requests), Ordinal);
     }
+
+    private static string CreateWhyDocument(JsonObject members) =>
+        $$"""
+            {"state": "running", "patroni": {"name": "n0"}, "haagent": {},
+             "why": {"failed_conditions": [], "commits_locally": false, "is_loop_stalled": false,
+                     "unconfirmed_bytes": {}, "members": {{members.ToJsonString()}} } }
+            """;
+
+    private static Task<CtlRunResult> RunWithoutDcsAsync(string connectAddress) =>
+        new InProcessCtl(new FakeClusterDcs { IsUnavailable = true })
+        {
+            Configuration = $$"""{"scope": "batman", "restapi": {"connect_address": "{{connectAddress}}"} }""",
+            Clock = new NoTimeoutClock(),
+        }.RunAsync("events", "-f", "json");
 
     private static FakeClusterDcs CreateCluster(FakeMemberApi leader)
     {

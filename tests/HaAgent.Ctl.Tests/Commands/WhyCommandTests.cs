@@ -103,11 +103,4 @@ public sealed class WhyCommandTests : IAsyncDisposable
         new InProcessCtl(_cluster) { Configuration = """{"scope":"batman"}""", Clock = new NoTimeoutClock() }
             .WithCluster("robin", _cluster)
             .RunAsync(arguments);
-
-    /// <summary>Lengthens all timeouts, so that a busy machine does not make a member appear to be down.</summary>
-    private sealed class NoTimeoutClock : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, TimeSpan.FromMinutes(1), period);
-    }
 }

@@ -36,6 +36,9 @@ internal sealed class FakeClusterDcs : IOperatorDcs
     public DcsSurvey Survey { get; set; } =
         new(DcsAvailability.Available, [.. "abc".Select(name => new DcsServerState($"{name}:2379", true, "3.6.5"))]);
 
+    /// <summary>Whether all reads fail.</summary>
+    public bool IsUnavailable { get; init; }
+
     public bool IsEmpty => _keys.Count == 0;
 
     /// <summary>Called before each conditional write, to simulate a concurrent change.</summary>
@@ -55,6 +58,11 @@ internal sealed class FakeClusterDcs : IOperatorDcs
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken)
     {
+        if (IsUnavailable)
+        {
+            return Task.FromResult<DcsReading>(new DcsReading.Unavailable(DcsFailure.TimedOut));
+        }
+
         if (_changesBeforeRead.TryDequeue(out var change))
         {
             change(this);
