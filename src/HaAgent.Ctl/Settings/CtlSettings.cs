@@ -50,7 +50,7 @@ internal sealed record CtlSettings
         var section = Configuration["restapi"] as JsonObject;
         var address = ValueParsers.GetText(section?["connect_address"]) ?? ValueParsers.GetText(section?["listen"]);
         var scheme = PythonTruth.IsTruthy(section?["certfile"]) ? "https" : "http";
-        return address is null ? null : $"{scheme}://{address}/patroni";
+        return address is null ? null : MemberUrl.BracketIpv6Host($"{scheme}://{address}/patroni");
     }
 
     /// <summary>Returns the TLS settings for the members' REST APIs, without credentials.</summary>

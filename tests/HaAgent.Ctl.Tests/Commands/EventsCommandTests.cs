@@ -115,6 +115,7 @@ public class EventsCommandTests
 
     [Theory]
     [InlineData("127.0.0.1:1", "http://127.0.0.1:1/patroni")]
+    [InlineData("::1:1", "http://[::1]:1/patroni")]
     public async Task Fails_WhenNeitherDcsNorLocalAgentResponds(string address, string url)
     {
         var result = await RunWithoutDcsAsync(address);
