@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Doctor;
 using HaAgent.Core.Formats;
@@ -89,19 +88,15 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
     /// <summary>Asks the agent of the configuration file, and then the members that this agent last knew.</summary>
     private async Task<ImmutableArray<MemberEvidence>> ExamineWithoutDcsAsync()
     {
-        var configuration = context.Settings.Configuration;
-        var restapi = configuration["restapi"] as JsonObject;
-        var address = ValueParsers.GetText(restapi?["connect_address"] ?? restapi?["listen"]);
         if (
             context.Settings.Scope != scope
-            || address is null
-            || ValueParsers.GetText(configuration["name"]) is not { } name
+            || context.Settings.FindLocalApiUrl() is not { } url
+            || ValueParsers.GetText(context.Settings.Configuration["name"]) is not { } name
         )
         {
             return [];
         }
 
-        var url = MemberUrl.BracketIpv6Host($"{(restapi?["certfile"] is null ? "http" : "https")}://{address}/patroni");
         var local = await ExamineAsync(new Member { Name = new NodeName(name), ApiUrl = url });
         var peers = local.Diagnosis?.Node.Peers ?? [];
         return
