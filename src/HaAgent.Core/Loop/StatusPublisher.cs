@@ -38,6 +38,8 @@ internal sealed class StatusPublisher(
     private DcsReading.Available? _lastSnapshot;
     private (int Pid, ReplicationState State) _replication;
 
+    private Lsn LastLeaderLsn => _lastSnapshot?.Cluster.Status.Optime ?? Lsn.Unknown;
+
     public void Publish(NodeView view, RuleDecision result, Instant nextRun)
     {
         if (view.Dcs is DcsReading.Available snapshot)
@@ -47,7 +49,7 @@ internal sealed class StatusPublisher(
         }
 
         faults.Run("the loop's metrics", () => meter.RecordDecision(view, result.Decision));
-        statusCache.Publish(AddMeasurements(view, CreateStatus(view, result, nextRun)));
+        statusCache.Publish(CreateStatus(view, result, nextRun));
     }
 
     private NodeStatus CreateStatus(NodeView view, RuleDecision result, Instant nextRun) =>
@@ -99,16 +101,7 @@ internal sealed class StatusPublisher(
             Guard = view.Guard,
             View = view,
             Pooler = view.Pooler,
-        };
-
-    private NodeStatus AddMeasurements(NodeView view, NodeStatus status) =>
-        status with
-        {
-            ReplicationLag = _lagMeter.Measure(
-                view.Sql(),
-                _lastSnapshot?.Cluster.Status.Optime ?? Lsn.Unknown,
-                view.At
-            ),
+            ReplicationLag = _lagMeter.Measure(view.Sql(), LastLeaderLsn, view.At),
             RenewalDelays = renewalMeter.Delays,
             RenewalLatencies = renewalMeter.Latencies,
             Statistics = meter.Statistics with { InternalErrors = faults.ExceptionCount },
