@@ -54,9 +54,7 @@ internal static class PostgresQueries
                     THEN (SELECT lower({ServerValue}) FROM pg_settings s WHERE name = 'synchronous_commit')
                     ELSE current_setting('synchronous_commit') END,
                current_setting('synchronous_standby_names'),
-               CASE WHEN current_setting('synchronous_standby_names') <> ''
-                    THEN (SELECT wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')
-                          FROM pg_stat_activity WHERE backend_type = 'checkpointer') END,
+               checkpointer.is_idle,
                (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state,
                        sync_state, sync_priority, flush_lsn::text, write_lsn::text, replay_lsn::text,
                        (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid)))::text
@@ -71,12 +69,15 @@ internal static class PostgresQueries
                r.in_recovery AND pg_last_wal_receive_lsn() IS NULL
                    AND (SELECT wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')
                         FROM pg_stat_activity WHERE backend_type = 'startup') IS NOT TRUE,
-               CASE WHEN NOT r.in_recovery AND current_setting('synchronous_standby_names') <> ''
-                    THEN (SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer') END
+               CASE WHEN NOT r.in_recovery THEN checkpointer.pid END
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
+          LEFT JOIN (SELECT pid, wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay') AS is_idle
+                       FROM pg_stat_activity
+                      WHERE backend_type = 'checkpointer' AND current_setting('synchronous_standby_names') <> ''
+                      LIMIT 1) checkpointer ON true
         """;
 
     /// <summary>

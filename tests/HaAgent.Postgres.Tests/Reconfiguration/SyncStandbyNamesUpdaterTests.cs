@@ -17,6 +17,23 @@ public class SyncStandbyNamesUpdaterTests
     private static readonly ApplyPlan AsPrimary = new(IsPrimary: true, Follow: null, Force: false);
 
     [Fact]
+    public async Task ProbeReportsTheCheckpointer_OnlyWhileNamesAreSet()
+    {
+        await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: WithSynchronousMode("on"));
+        Assert.True(await a.ProbeAsync() is { CheckpointerPid: null, IsCheckpointerIdle: false });
+
+        await SetAsync(a, "b");
+        await Eventually.HoldsAsync(
+            "the checkpointer is idle",
+            TestServer.WaitTimeout,
+            async () => (await a.ProbeAsync()).IsCheckpointerIdle,
+            TestServer.Cancellation
+        );
+        var pid = await a.QueryAsync("SELECT pid::text FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+        Assert.Equal(pid, $"{(await a.ProbeAsync()).CheckpointerPid}");
+    }
+
+    [Fact]
     public async Task OverridesOperatorValueUntilSynchronousModeIsOff()
     {
         await using var a = await TestServer.StartPrimaryAsync(
