@@ -21,6 +21,7 @@ public sealed record DiagnosisReply(
 /// <param name="Leader">The leader in the member's last DCS snapshot: empty for none, null without a snapshot.</param>
 /// <param name="Peers">The other members in that snapshot.</param>
 /// <param name="InvalidSettings">The names of the dynamic settings that the member ignores.</param>
+/// <param name="JournalFault">Why the event journal is incomplete or is not being saved; otherwise null.</param>
 public sealed record NodeDiagnosis(
     string? Leader,
     DcsLatency Dcs,
@@ -30,7 +31,8 @@ public sealed record NodeDiagnosis(
     string[] InvalidSettings,
     Measurement<ServerDiagnosis> Server,
     Measurement<DiskUsage[]> Disks,
-    Measurement<CertificateFile[]> Certificates
+    Measurement<CertificateFile[]> Certificates,
+    string? JournalFault
 );
 
 /// <summary>A measured value, or the reason why there is none.</summary>

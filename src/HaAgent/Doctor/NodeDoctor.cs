@@ -7,6 +7,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Status;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Postgres;
@@ -23,7 +24,8 @@ internal sealed record DoctorSubjects(
     IPeers Peers,
     LeaseGuard Guard,
     SettingsSource Settings,
-    AgentLog Log
+    AgentLog Log,
+    EventJournal Journal
 );
 
 /// <summary>
@@ -65,7 +67,8 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
             [.. status.Settings.InvalidSettings.Select(setting => setting.Key)],
             await server,
             await disks,
-            await certificates
+            await certificates,
+            subjects.Journal.Fault
         );
     }
 

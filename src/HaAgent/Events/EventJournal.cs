@@ -38,6 +38,18 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
     /// <summary>Starts a thread. Tests replace it to simulate the limit on processes.</summary>
     public Action<Thread> StartThread { get; init; } = thread => thread.Start();
 
+    /// <summary>Why the journal is incomplete or is not being saved; null if it is intact or disabled.</summary>
+    public string? Fault
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _maxSize == 0 ? null : DescribeProblem();
+            }
+        }
+    }
+
     /// <summary>Sets the limit in bytes. The first limit other than 0 starts the loading of the file.</summary>
     public void SetMaxSize(int maxSize)
     {

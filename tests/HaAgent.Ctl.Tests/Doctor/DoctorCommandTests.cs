@@ -148,6 +148,16 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsAFaultOfTheEventJournal()
+    {
+        var diagnosis = Diagnosis("n0", node => node with { JournalFault = "/events cannot be written" });
+
+        var result = await RunJsonAsync(Status("n1"), diagnosis);
+
+        Assert.Equal(["warning event_journal n1: /events cannot be written"], result.Problems);
+    }
+
+    [Fact]
     public async Task ReportsAnAddressThatLeadsToAnotherMember() =>
         Assert.Matches(
             @"warning members n1: \S+ leads to the member n0 of",
@@ -233,7 +243,8 @@ public class DoctorCommandTests
             [],
             new(Server, null),
             new([new DiskUsage("/data", true, 50L << 30, 100L << 30)], null),
-            new([], null)
+            new([], null),
+            JournalFault: null
         );
         var reply = new DiagnosisReply(
             DateTimeOffset.UnixEpoch,

@@ -69,6 +69,19 @@ public sealed class EventJournalTests : IDisposable
     }
 
     [Fact]
+    public async Task HasAFault_WhenFileCannotBeWrittenButNotWhenDisabled()
+    {
+        File.WriteAllText(Path.GetDirectoryName(Location)!, "");
+        using var journal = Open();
+        journal.Add(CreateEvent("1"));
+        await journal.FlushAsync();
+        Assert.Contains("cannot be written", journal.Fault, StringComparison.Ordinal);
+
+        journal.SetMaxSize(0);
+        Assert.Null(journal.Fault);
+    }
+
+    [Fact]
     public async Task ServesFromMemoryAndSavesLater_WhenNoThreadCanBeStarted()
     {
         Action<Thread> start = _ => throw new InsufficientMemoryException();

@@ -25,6 +25,7 @@ internal static class DoctorChecks
         ("slots", StorageChecks.CheckSlots),
         ("pending_restart", ParameterChecks.CheckPendingRestart),
         ("parameter_drift", ParameterChecks.CheckDrift),
+        ("event_journal", StorageChecks.CheckJournal),
         ("clock_skew", HostChecks.CheckClocks),
         ("api_protection", HostChecks.CheckApiProtection),
         ("dcs_version", DcsChecks.CheckVersion),

@@ -4,7 +4,7 @@ using static HaAgent.Ctl.Doctor.Checks.CheckSteps;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 
-/// <summary>Checks the disks, and the two things that fill them with WAL: slots and archiving.</summary>
+/// <summary>Checks the disks, the slots and the archiving that can fill them, and the event journal.</summary>
 internal static class StorageChecks
 {
     private const long WalSegmentBytes = 16 << 20;
@@ -32,6 +32,18 @@ internal static class StorageChecks
 
     public static IEnumerable<Finding> CheckArchiving(ClusterEvidence evidence) =>
         evidence.ForEachServer((server, _) => [CheckArchiver(server.Archiver)]);
+
+    public static IEnumerable<Finding> CheckJournal(ClusterEvidence evidence) =>
+        evidence.ForEachNode(reply =>
+            [
+                reply.Node.JournalFault is { } fault
+                    ? Finding.Warning(
+                        fault,
+                        "Check the file's disk and permissions. After a corruption, restart the agent to clear this warning."
+                    )
+                    : Finding.Ok("the event journal reports no fault"),
+            ]
+        );
 
     private static CheckStatus GetStatus(DiskUsage disk) =>
         disk.FreeBytes switch
