@@ -76,13 +76,13 @@ public sealed class DryRun
 
         var outcome = ClusterExplainer.DescribeSuccessors(_survey, successors);
         var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
-        ImmutableArray<string> names = [.. successors.Select(successor => successor.Name.Value)];
+        ImmutableArray<NodeName> names = [.. successors.Select(successor => successor.Name)];
         return new(
             WouldSucceed: true,
             $"The {Action} would succeed: {outcome}. {loss}",
-            names,
+            [.. names.Select(name => name.Value)],
             [.. _checks],
-            [.. DryRunSteps.List(_survey, Action, string.Join(" or ", names))]
+            [.. DryRunSteps.List(_survey, Action, names)]
         );
     }
 

@@ -15,12 +15,14 @@ namespace HaAgent.Core.Explanations;
 /// The bytes of this server's WAL whose receipt each connected standby has not confirmed, by member name.
 /// </param>
 /// <param name="Members">The API URL of each member in the last DCS snapshot, however old, by member name.</param>
+/// <param name="Routing">Null if the agent is too old to report it.</param>
 public sealed record LocalKnowledge(
     ImmutableArray<FailedCondition> FailedConditions,
     bool CommitsLocally,
     bool IsLoopStalled,
     IReadOnlyDictionary<string, long> UnconfirmedBytes,
-    IReadOnlyDictionary<string, string> Members
+    IReadOnlyDictionary<string, string> Members,
+    ClientRouting? Routing = null
 )
 {
     /// <summary>The JSON key of this record in the response.</summary>
@@ -42,7 +44,8 @@ public sealed record LocalKnowledge(
             view.State.Server.CommitsLocallyByDefault,
             isLoopStalled,
             GetUnconfirmedBytes(view.Sql()),
-            members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!) // The filter excludes null.
+            members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
+            new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null)
         );
     }
 
@@ -90,3 +93,6 @@ public sealed record LocalKnowledge(
                 sender => Math.Max(0, sql!.Position.AheadOf(sender.Written).Value) // There are no senders without sql.
             );
 }
+
+/// <summary>What a member is configured to do for the clients when the leader changes.</summary>
+public sealed record ClientRouting(bool PausesPoolers, bool PushesToHaProxy, bool HasFloatingIp);

@@ -135,6 +135,7 @@ internal sealed class Cycle(
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,
             Pooler = dependencies.Poolers?.Latest,
+            CanPausePoolers = dependencies.Poolers is { CanPause: true },
             Utc = dependencies.Clock.GetUtcNow(),
         };
     }

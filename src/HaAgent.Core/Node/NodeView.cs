@@ -46,6 +46,9 @@ public sealed record NodeView(
     /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>
     public PoolerReading? Pooler { get; init; }
 
+    /// <inheritdoc cref="IConnectionPoolers.CanPause"/>
+    public bool CanPausePoolers { get; init; }
+
     /// <summary>The state of the floating IP addresses, or null if none is configured.</summary>
     public FloatingIpReading? FloatingIp { get; init; }
 

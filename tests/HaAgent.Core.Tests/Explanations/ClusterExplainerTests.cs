@@ -166,6 +166,7 @@ public class ClusterExplainerTests
         var parsed = MemberReport.Parse(new("b"), $$"""{"state":"running","why":{{json}}}""").Knowledge;
         Assert.True(parsed?.IsLoopStalled);
         Assert.Equal(knowledge.FailedConditions.ToArray(), parsed!.FailedConditions.ToArray());
+        Assert.Equal(knowledge.Routing, parsed.Routing);
     }
 
     [Theory]

@@ -18,6 +18,42 @@ public class DryRunTests
     }
 
     [Fact]
+    public void ListsTheConfiguredRouting()
+    {
+        var survey = Healthy()
+            .WithKnowledgeOf(WithRouting(Given.Primary()))
+            .WithKnowledgeOf(WithRouting(Given.Replica("b")));
+
+        Assert.Equal(
+            [
+                "The switchover request is written to the DCS.",
+                "a runs a checkpoint while it still accepts writes.",
+                "a pauses PgBouncer, and waits a limited time for the open transactions.",
+                "a shuts PostgreSQL down cleanly, which disconnects its clients.",
+                "a waits until b has all WAL, and starts as primary again after a timeout.",
+                "a removes the floating IP address.",
+                "a releases the leader lock.",
+                "b acquires the leader lock and is promoted to a new timeline.",
+                "b takes the floating IP address.",
+                "The agents mark the new primary as up in HAProxy, and the other servers as down.",
+                "PgBouncer is resumed when the new primary accepts writes.",
+                "a and the other members follow the new leader.",
+            ],
+            DryRun.Evaluate(survey, Switchover("b")).Steps
+        );
+        Assert.DoesNotContain("c takes the floating IP address.", DryRun.Evaluate(survey, Switchover("c")).Steps);
+        Assert.DoesNotContain(DryRun.Evaluate(survey, Failover("b")).Steps, step =>
+            step.Contains("PgBouncer", StringComparison.Ordinal)
+        );
+        Assert.Equal(7, DryRun.Evaluate(Healthy().WithKnowledgeOf(Given.Primary()), Switchover("b")).Steps.Length);
+
+        static Given WithRouting(Given given) =>
+            given
+                .WithSettings(settings => settings with { HaProxy = new(AgentCheckPort: null, PushesLeader: true) })
+                .With(view => view with { CanPausePoolers = true, FloatingIp = new(IsHeld: false, default, null) });
+    }
+
+    [Fact]
     public void ChoosesByPriority_WhenAllCandidatesReceiveTheFinalWal()
     {
         var survey = Healthy().Behind("c", 100).WithTags("c", Tags.None with { FailoverPriority = 2 });
