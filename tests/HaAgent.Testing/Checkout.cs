@@ -8,6 +8,9 @@ public static class Checkout
     /// </summary>
     public static string? RootDirectory { get; } = FindRoot();
 
+    /// <summary>Returns the full path for a path that is relative to <see cref="RootDirectory"/>.</summary>
+    public static string GetPath(string relativePath) => Path.Join(RootDirectory, relativePath);
+
     private static string? FindRoot()
     {
         var directory = AppContext.BaseDirectory;

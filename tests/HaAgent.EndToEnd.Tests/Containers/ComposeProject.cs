@@ -90,7 +90,7 @@ internal sealed class ComposeProject : IAsyncDisposable
             """,
             AgentBinaries.Agent,
             AgentBinaries.Ctl,
-            BuiltPackages.GetRepositoryPath(""),
+            Checkout.GetPath(""),
             _baseRoot
         );
 

@@ -1,4 +1,3 @@
-using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
@@ -24,8 +23,6 @@ internal static class BuiltPackages
 
     /// <summary>Returns the only file that matches a wildcard pattern.</summary>
     public static string Find(string pattern) => Assert.Single(System.IO.Directory.GetFiles(Directory, pattern));
-
-    public static string GetRepositoryPath(string path) => Path.Join(Checkout.RootDirectory, path);
 
     /// <summary>Runs a bash script that must succeed, and returns its trimmed output.</summary>
     /// <param name="arguments">The values of <c>$1</c>, <c>$2</c> and so on.</param>

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using HaAgent.Linux;
+using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
@@ -56,7 +57,7 @@ public partial class LibcAbiTests
 
     /// <summary>Reads the sources, because a property returns only the value for this machine.</summary>
     private static IEnumerable<string> FindConstants() =>
-        from file in Directory.GetFiles(BuiltPackages.GetRepositoryPath("src/HaAgent.Linux"), "Libc*.cs")
+        from file in Directory.GetFiles(Checkout.GetPath("src/HaAgent.Linux"), "Libc*.cs")
         from match in Constant().Matches(File.ReadAllText(file))
         select $"(long)({match.Groups["name"]}) == ({match.Groups["value"]})";
 

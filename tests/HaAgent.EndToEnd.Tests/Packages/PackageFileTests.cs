@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Testing;
 using static HaAgent.EndToEnd.Tests.Packages.BuiltPackages;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
@@ -23,7 +24,7 @@ public class PackageFileTests
             await RunScriptAsync(
                 "rpmlint --config \"$2\" \"$1\"/*.rpm",
                 BuiltPackages.Directory,
-                GetRepositoryPath("packaging/rpm/rpmlint.toml")
+                Checkout.GetPath("packaging/rpm/rpmlint.toml")
             ),
             StringComparison.Ordinal
         );

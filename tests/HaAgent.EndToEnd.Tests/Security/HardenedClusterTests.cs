@@ -72,7 +72,7 @@ public class HardenedClusterTests : ClusterTestBase
     /// </summary>
     private static JsonObject LoadExample(TestCertificates certificates)
     {
-        var text = ReadRepositoryFile("packaging/examples/haagent-hardened.yml")
+        var text = File.ReadAllText(Checkout.GetPath("packaging/examples/haagent-hardened.yml"))
             .Replace("/etc/haagent/tls/ca.crt", certificates.CaCertificate, StringComparison.Ordinal)
             .Replace("/etc/haagent/tls/node.crt", certificates.ServerCertificate, StringComparison.Ordinal)
             .Replace("/etc/haagent/tls/node.key", certificates.ServerKey, StringComparison.Ordinal)
@@ -120,7 +120,7 @@ public class HardenedClusterTests : ClusterTestBase
     }
 
     private static string ReadDocumentedEtcdCommands() =>
-        ReadRepositoryFile("docs/security.md")
+        File.ReadAllText(Checkout.GetPath("docs/security.md"))
             .Split("```")
             .Single(block => block.StartsWith("sh\netcdctl", StringComparison.Ordinal))["sh\n".Length..];
 
@@ -139,7 +139,4 @@ public class HardenedClusterTests : ClusterTestBase
                 ["ETCDCTL_KEY"] = certificates.ClientKey,
             }
         );
-
-    private static string ReadRepositoryFile(string path) =>
-        File.ReadAllText(Path.Combine(Checkout.RootDirectory!, path));
 }
