@@ -1,27 +1,33 @@
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 
 namespace HaAgent.Build.Packaging;
 
-/// <summary>A NuGet package whose code is compiled into the programs. The .NET runtime is such a package too.</summary>
+/// <summary>A package whose code is part of the programs. The .NET runtime is such a package too.</summary>
 /// <param name="License">An SPDX license expression.</param>
-/// <param name="Directory">The directory of the package in NuGet's cache.</param>
-internal sealed record BundledPackage(string Id, string Version, string License, string Copyright, string Directory)
+/// <param name="Directory">The directory of the package in NuGet's cache, or of its copy in the repository.</param>
+internal sealed partial record BundledPackage(
+    string Id,
+    string Version,
+    string License,
+    string Copyright,
+    string Directory
+)
 {
     public bool IsRuntime => Id.Contains(".App.Runtime.", StringComparison.Ordinal);
 
-    public string Url => $"pkg:nuget/{Id}@{Version}";
+    public string Url => $"pkg:{(IsNpm ? "npm" : "nuget")}/{Id}@{Version}";
 
-    /// <summary>The SHA-512 hash of the <c>.nupkg</c> file, in hexadecimal.</summary>
-    public string Hash =>
-        Convert.ToHexStringLower(
-            Convert.FromBase64String(File.ReadAllText(System.IO.Directory.GetFiles(Directory, "*.nupkg.sha512")[0]))
-        );
+    /// <summary>The SHA-512 hash of the <c>.nupkg</c> file, in hexadecimal; null for an npm package.</summary>
+    public string? Hash => IsNpm ? null : Convert.ToHexStringLower(Convert.FromBase64String(ReadNuGetHash()));
+
+    private bool IsNpm { get; init; }
 
     /// <summary>
-    /// Returns the packages from which the native compiler has read an assembly. In contrast to the lock files, that
-    /// input includes the runtime and excludes the build tools.
+    /// Returns the library of the web page, and the packages from which the native compiler has read an assembly. In
+    /// contrast to the lock files, that input includes the runtime and excludes the build tools.
     /// </summary>
     /// <exception cref="BuildException">A package does not declare its license.</exception>
     public static IReadOnlyList<BundledPackage> FindAll(TargetArchitecture target) =>
@@ -34,6 +40,7 @@ internal sealed record BundledPackage(string Id, string Version, string License,
                 .OfType<string>()
                 .Distinct()
                 .Select(Read)
+                .Append(ReadLitHtml())
                 .OrderBy(package => package.Url, StringComparer.OrdinalIgnoreCase),
         ];
 
@@ -60,4 +67,28 @@ internal sealed record BundledPackage(string Id, string Version, string License,
 
         XElement? Find(string name) => metadata.Element(metadata.Name.Namespace + name);
     }
+
+    /// <summary>Reads the description from the embedded file itself, so that it follows an upgrade.</summary>
+    private static BundledPackage ReadLitHtml()
+    {
+        var directory = Path.Join(Paths.Root, "src/HaAgent/Web/Assets/vendor");
+        var match = LitHtmlMetadata().Match(File.ReadAllText(Path.Join(directory, "lit-html.js")));
+        if (!match.Success)
+        {
+            throw new BuildException("lit-html.js does not state its license and its version, which the SBOM needs.");
+        }
+
+        var fields = match.Groups;
+        return new("lit-html", fields["version"].Value, fields["license"].Value, fields["copyright"].Value, directory)
+        {
+            IsNpm = true,
+        };
+    }
+
+    private string ReadNuGetHash() => File.ReadAllText(System.IO.Directory.GetFiles(Directory, "*.nupkg.sha512")[0]);
+
+    [GeneratedRegex(
+        @"(?<copyright>Copyright .+)\n.*SPDX-License-Identifier: (?<license>.+)(?s:.*)litHtmlVersions[^""]+""(?<version>[^""]+)"
+    )]
+    private static partial Regex LitHtmlMetadata();
 }

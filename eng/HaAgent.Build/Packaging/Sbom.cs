@@ -40,7 +40,11 @@ internal static class Sbom
         var type = package.IsRuntime ? "framework" : "library";
         var component = CreateComponent(type, package.Id, package.Version, package.Url, package.License);
         component["copyright"] = package.Copyright;
-        component["hashes"] = new JsonArray(new JsonObject { ["alg"] = "SHA-512", ["content"] = package.Hash });
+        if (package.Hash is { } hash)
+        {
+            component["hashes"] = new JsonArray(new JsonObject { ["alg"] = "SHA-512", ["content"] = hash });
+        }
+
         return component;
     }
 

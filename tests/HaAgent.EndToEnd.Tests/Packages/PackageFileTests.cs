@@ -55,6 +55,7 @@ public class PackageFileTests
         Assert.Contains("Npgsql", names);
         Assert.Contains("Google.Protobuf", names); // an indirect dependency
         Assert.Contains("DiffPlex", names); // only haagentctl uses it
+        Assert.Contains("lit-html", names); // embedded in the web page
         Assert.DoesNotContain("MinVer", names);
     }
 }
