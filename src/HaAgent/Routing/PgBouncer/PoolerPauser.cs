@@ -53,7 +53,9 @@ internal sealed class PoolerPauser(
             return null;
         }
 
-        var consoles = GetAddresses(cluster).Select(address => context.CreateConsole(address, options)).ToList();
+        var consoles = GetAddresses(options, cluster)
+            .Select(address => context.CreateConsole(address, options))
+            .ToList();
         try
         {
             var surveys = await Task.WhenAll(
@@ -69,7 +71,8 @@ internal sealed class PoolerPauser(
         }
     }
 
-    private IEnumerable<PoolerAddress> GetAddresses(ClusterState cluster) =>
+    /// <summary>Returns the poolers that a switchover pauses.</summary>
+    public static IEnumerable<PoolerAddress> GetAddresses(PgBouncerOptions options, ClusterState cluster) =>
         options.Poolers
         ?? cluster
             .Members.Select(member => PoolerAddress.FromConnUrl(member.ConnUrl))
