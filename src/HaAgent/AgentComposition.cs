@@ -155,7 +155,11 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _poolers = new PgBouncerService(
             new(_dcs, _publishedStatus, Clock, log.CreateLogger(PgBouncerLog.Category)) { Progress = _events.Routing }
         );
-        _doctor = new NodeDoctor(options, new(_postgres, _dcs, _peers, _guard, _settings, log, _events.Journal), Clock);
+        _doctor = new NodeDoctor(
+            options,
+            new(_postgres, _dcs, _peers, _guard, _settings, log, _events.Journal, _poolers),
+            Clock
+        );
         _rest = CreateRestService();
         _web = new WebService(new(_identity, _dcs, _publishedStatus, _settings, Clock), _rest.Started, log);
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);

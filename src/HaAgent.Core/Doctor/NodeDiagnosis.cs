@@ -22,6 +22,7 @@ public sealed record DiagnosisReply(
 /// <param name="Peers">The other members in that snapshot.</param>
 /// <param name="InvalidSettings">The names of the dynamic settings that the member ignores.</param>
 /// <param name="JournalFault">Why the event journal is incomplete or is not being saved; otherwise null.</param>
+/// <param name="Poolers">The poolers that this member would pause in a switchover.</param>
 public sealed record NodeDiagnosis(
     string? Leader,
     DcsLatency Dcs,
@@ -32,7 +33,8 @@ public sealed record NodeDiagnosis(
     Measurement<ServerDiagnosis> Server,
     Measurement<DiskUsage[]> Disks,
     Measurement<CertificateFile[]> Certificates,
-    string? JournalFault
+    string? JournalFault,
+    PoolerDiagnosis[] Poolers
 );
 
 /// <summary>A measured value, or the reason why there is none.</summary>
@@ -74,6 +76,23 @@ public enum LoginOutcome
     /// <summary>The attempt does not show whether PostgreSQL's own tools could log in when they need to.</summary>
     Inconclusive,
 }
+
+/// <summary>What the admin console of a PgBouncer has reported.</summary>
+/// <param name="Error">Why the console could not be queried; null if it could.</param>
+/// <param name="LeaderAddress">The leader's <c>HOST:PORT</c>; null if no leader is known to accept writes.</param>
+/// <param name="Databases">The databases that <c>haagent.pgbouncer.databases</c> selects.</param>
+/// <param name="SettingProblems">The messages of <c>--validate-config</c> about the pooler's settings.</param>
+public sealed record PoolerDiagnosis(
+    string Address,
+    string? Error,
+    string? LeaderAddress,
+    PoolerDatabase[] Databases,
+    string[] SettingProblems
+);
+
+/// <summary>A database of a pooler.</summary>
+/// <param name="Server">The <c>HOST:PORT</c> to which the pooler connects.</param>
+public sealed record PoolerDatabase(string Name, string Server, bool IsPaused);
 
 /// <summary>The state of the mechanisms that fence a primary whose agent hangs.</summary>
 /// <param name="WatchdogMode">The value of <c>watchdog.mode</c>; null if there is no <c>watchdog</c> section.</param>

@@ -13,6 +13,7 @@ using HaAgent.Logging;
 using HaAgent.Postgres;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest.Endpoints;
+using HaAgent.Routing.PgBouncer;
 using HaAgent.Settings;
 
 namespace HaAgent.Doctor;
@@ -25,7 +26,8 @@ internal sealed record DoctorSubjects(
     LeaseGuard Guard,
     SettingsSource Settings,
     AgentLog Log,
-    EventJournal Journal
+    EventJournal Journal,
+    PgBouncerService Poolers
 );
 
 /// <summary>
@@ -58,6 +60,7 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
         var disks = _disks.RunAsync(postgres.Files.MeasureDisks);
         var certificates = _certificates.RunAsync(ReadCertificates);
         var peers = Task.WhenAll(others.Select(DiagnosePeerAsync));
+        var poolers = subjects.Poolers.DiagnoseAsync(status);
         return new NodeDiagnosis(
             status.LastCluster?.LeaderName.Value,
             await dcs,
@@ -68,7 +71,8 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
             await server,
             await disks,
             await certificates,
-            subjects.Journal.Fault
+            subjects.Journal.Fault,
+            await poolers
         );
     }
 

@@ -158,6 +158,39 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsEachPoolerThatWouldNotServeTheLeader()
+    {
+        var app = new PoolerDatabase("app", "n0:5432", IsPaused: false);
+        var healthy = new PoolerDiagnosis("p:1", null, "n0:5432", [app, new("app_ro", "n1:5432", true)], []);
+        PoolerDiagnosis[] poolers =
+        [
+            healthy,
+            new("p:2", "PgBouncer at p:2 does not respond", "n0:5432", [], []),
+            new("p:3", null, "n0:5432", [app with { Server = "n1:5432" }], []),
+            new("p:4", null, "n0:5432", [app with { IsPaused = true }], ["server_login_retry is too long"]),
+            new("p:5", null, "n0:5432", [], []),
+            healthy with
+            {
+                LeaderAddress = null,
+            },
+        ];
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Poolers = poolers }));
+
+        Assert.Equal(
+            [
+                "warning poolers n1: PgBouncer at p:2 does not respond",
+                "warning poolers n1: no database of PgBouncer at p:3 points to the leader at n0:5432: app points to n1:5432",
+                "warning poolers n1: PgBouncer at p:4 has paused databases: app",
+                "warning poolers n1: server_login_retry is too long",
+                "unknown poolers n1: not checked: PgBouncer at p:5 shows no database that could follow the leader",
+                "unknown poolers n1: not checked: the leader has just changed, or the member knows no leader that accepts writes",
+            ],
+            result.Problems
+        );
+    }
+
+    [Fact]
     public async Task ReportsAnAddressThatLeadsToAnotherMember() =>
         Assert.Matches(
             @"warning members n1: \S+ leads to the member n0 of",
@@ -244,7 +277,8 @@ public class DoctorCommandTests
             new(Server, null),
             new([new DiskUsage("/data", true, 50L << 30, 100L << 30)], null),
             new([], null),
-            JournalFault: null
+            JournalFault: null,
+            Poolers: []
         );
         var reply = new DiagnosisReply(
             DateTimeOffset.UnixEpoch,

@@ -26,6 +26,16 @@ public abstract class DoctorTestBase : ClusterTestBase
                 )
         );
 
+    /// <summary>Waits until one check reports a problem for each pattern, and no other problem.</summary>
+    protected Task<DoctorResult> WaitForProblemsOfCheckAsync(string check, string[] patterns) =>
+        WaitForAsync(result =>
+        {
+            var problems = result.Problems.Where(line => line.Split(' ')[1] == check).ToList();
+            return patterns
+                .Where(pattern => !problems.Exists(line => Matches(line, pattern)))
+                .Concat(problems.Where(line => !patterns.Any(pattern => Matches(line, pattern))));
+        });
+
     protected static void Reload(TestNode node, AgentConfiguration configuration)
     {
         node.WriteConfiguration(configuration);

@@ -20,6 +20,7 @@ internal static class DoctorChecks
         ("reachability", ConnectionChecks.CheckReachability),
         ("replication_login", ConnectionChecks.CheckReplicationLogin),
         ("rewind", ConnectionChecks.CheckRewind),
+        ("poolers", PoolerChecks.CheckPoolers),
         ("fencing", HostChecks.CheckFencing),
         ("archiving", StorageChecks.CheckArchiving),
         ("slots", StorageChecks.CheckSlots),

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Doctor;
 using HaAgent.Core.Server;
 using HaAgent.Core.Status;
 using HaAgent.Postgres.PgBouncer;
@@ -41,7 +42,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
 
     public PoolerReading? Latest => _latest;
 
-    public bool CanPause => _options is { Poolers.IsEmpty: false } or { Poolers: null, DatabasesFile: not null };
+    public bool CanPause => PausesPoolers(_options);
 
     /// <summary>Applies the options at startup or after a reload, and logs their problems.</summary>
     /// <param name="options">Null turns the service off. A pause that is in progress is still finished.</param>
@@ -89,6 +90,23 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
         }
     }
 
+    /// <summary>Queries the poolers that <see cref="PauseAsync"/> would pause. Changes nothing.</summary>
+    public async Task<PoolerDiagnosis[]> DiagnoseAsync(NodeStatus status)
+    {
+        if (_options is not { } options || !PausesPoolers(options))
+        {
+            return [];
+        }
+
+        var leader = _context.FindTarget()?.Server;
+        var addresses = status.LastCluster is { } cluster
+            ? PoolerPauser.GetAddresses(options, cluster)
+            : options.Poolers ?? [options.Address!]; // The settings require a local pooler if they list no poolers.
+        return await Task.WhenAll(
+            addresses.Select(address => PoolerCheck.DiagnoseAsync(address, options, leader, _context.Clock))
+        );
+    }
+
     /// <summary>
     /// Finishes this agent's pause, and points the local pooler to the new leader before the process exits. Call this
     /// method while the DCS client is still open.
@@ -113,6 +131,9 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
         _stopping.Dispose();
         _wake.Dispose();
     }
+
+    private static bool PausesPoolers(PgBouncerOptions? options) =>
+        options is { Poolers.IsEmpty: false } or { Poolers: null, DatabasesFile: not null };
 
     private async Task WaitAtMostAsync(Task task, TimeSpan timeout) =>
         await task.WaitAsync(timeout, _context.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

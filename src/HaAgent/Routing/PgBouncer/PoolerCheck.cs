@@ -1,3 +1,4 @@
+using HaAgent.Core.Doctor;
 using HaAgent.Core.Formats;
 using HaAgent.Postgres.PgBouncer;
 
@@ -32,6 +33,40 @@ internal static class PoolerCheck
                 .Select(address => CheckPoolerAsync(address, options, clock, cancellationToken))
         );
         return [.. CheckFile(options), .. findings.SelectMany(list => list)];
+    }
+
+    /// <summary>Queries one pooler for <c>haagentctl doctor</c>.</summary>
+    /// <param name="leader">The leader's server; null if no leader is known to accept writes.</param>
+    public static async Task<PoolerDiagnosis> DiagnoseAsync(
+        PoolerAddress address,
+        PgBouncerOptions options,
+        PoolerAddress? leader,
+        TimeProvider clock
+    )
+    {
+        var diagnosis = new PoolerDiagnosis(address.ToString(), Error: null, leader?.ToString(), [], []);
+        await using var console = new PgBouncerConsole(address, options.User, clock);
+        try
+        {
+            var settings = await console.GetSettingsAsync(CancellationToken.None);
+            var databases = await console.GetDatabasesAsync(CancellationToken.None);
+            var findings = CheckSettings(address, options, settings)
+                .Concat(CheckDatabases(address, options, [.. databases.Where(database => database.Server == leader)]));
+            return diagnosis with
+            {
+                Databases =
+                [
+                    .. from database in databases
+                    where options.Selects(database.Name)
+                    select new PoolerDatabase(database.Name, database.Server.ToString(), database.IsPaused),
+                ],
+                SettingProblems = [.. findings.Select(finding => finding.Message)],
+            };
+        }
+        catch (PgBouncerException e)
+        {
+            return diagnosis with { Error = e.Message };
+        }
     }
 
     private static PoolerFinding[] CheckFile(PgBouncerOptions options)
