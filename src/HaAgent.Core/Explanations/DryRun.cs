@@ -77,13 +77,30 @@ public sealed class DryRun
         var outcome = ClusterExplainer.DescribeSuccessors(_survey, successors);
         var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
         ImmutableArray<NodeName> names = [.. successors.Select(successor => successor.Name)];
+        var caveat = CheckProblems(names);
         return new(
             WouldSucceed: true,
-            $"The {Action} would succeed: {outcome}. {loss}",
+            $"The {Action} would succeed: {outcome}. {loss}{caveat}",
             [.. names.Select(name => name.Value)],
             [.. _checks],
             [.. DryRunSteps.List(_survey, Action, names)]
         );
+    }
+
+    /// <summary>Warns of the problems that the leader and its successors report, which clients may notice.</summary>
+    /// <returns>A sentence to append to the summary, or an empty string.</returns>
+    private string CheckProblems(ImmutableArray<NodeName> successors)
+    {
+        // CheckLeader has described the fault of a leader that cannot hand over.
+        var involved = IsHandover ? successors.Insert(0, Leader) : successors;
+        var reports = involved.Select(_survey.GetReport).Where(report => report.Problem is not null).ToList();
+        foreach (var report in reports)
+        {
+            Warn($"{report.Name} reports a problem: {report.Problem}.");
+        }
+
+        var names = string.Join(" and ", reports.Select(report => report.Name));
+        return reports.Count == 0 ? "" : $" However, a problem is reported by {names}; see the warnings.";
     }
 
     private bool CheckLeader()

@@ -5,7 +5,7 @@ namespace HaAgent.Core.Explanations;
 
 /// <summary>What a switchover or a manual failover would do now. See docs/why.md.</summary>
 /// <param name="WouldSucceed">Whether no check has failed.</param>
-/// <param name="Summary">One or two sentences that state the result, and what could be lost.</param>
+/// <param name="Summary">States the result, what could be lost, and which members involved report a problem.</param>
 /// <param name="Successors">The members of which one would become the leader; empty if a check has failed.</param>
 /// <param name="Steps">The steps in order, one sentence each; empty if a check has failed.</param>
 public sealed record DryRunResult(

@@ -27,7 +27,9 @@ internal static class DryRunSteps
                 yield return $"{leader} pauses PgBouncer, and waits a limited time for the open transactions.";
             }
 
-            yield return $"{leader} shuts PostgreSQL down cleanly, which disconnects its clients.";
+            yield return pausesPoolers
+                ? $"{leader} shuts PostgreSQL down cleanly. Clients of a paused pooler wait; others are disconnected."
+                : $"{leader} shuts PostgreSQL down cleanly, which disconnects its clients.";
             yield return $"{leader} waits until {successor} has all WAL, and starts as primary again after a timeout.";
         }
 

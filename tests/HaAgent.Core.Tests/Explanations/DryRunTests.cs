@@ -18,6 +18,31 @@ public class DryRunTests
     }
 
     [Fact]
+    public void WarnsOfProblemsOfLeaderAndSuccessor()
+    {
+        var survey = Healthy()
+            .WithReport("a", report => report with { Problem = "PgBouncer does not respond" })
+            .WithReport("b", report => report with { Problem = "floating IP address: not permitted" })
+            .WithReport("c", report => report with { Problem = "unrelated" });
+
+        var result = DryRun.Evaluate(survey, Switchover("b"));
+
+        Assert.True(result.WouldSucceed);
+        Assert.EndsWith(
+            "a problem is reported by a and b; see the warnings.",
+            result.Summary,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            [
+                "a reports a problem: PgBouncer does not respond.",
+                "b reports a problem: floating IP address: not permitted.",
+            ],
+            result.Checks.Where(check => check.Status == DryRunStatus.Warning).Select(check => check.Text)
+        );
+    }
+
+    [Fact]
     public void ListsTheConfiguredRouting()
     {
         var survey = Healthy()
@@ -29,7 +54,7 @@ public class DryRunTests
                 "The switchover request is written to the DCS.",
                 "a runs a checkpoint while it still accepts writes.",
                 "a pauses PgBouncer, and waits a limited time for the open transactions.",
-                "a shuts PostgreSQL down cleanly, which disconnects its clients.",
+                "a shuts PostgreSQL down cleanly. Clients of a paused pooler wait; others are disconnected.",
                 "a waits until b has all WAL, and starts as primary again after a timeout.",
                 "a removes the floating IP address.",
                 "a releases the leader lock.",

@@ -24,14 +24,15 @@ internal static class ActionDryRuns
                 observation.Survey,
                 new OperatorRequest.Switchover(observation.Survey.Cluster.LeaderName, member)
             ),
-            PageActions.Restart => EvaluateRestart(observation.Snapshot, member),
+            PageActions.Restart => EvaluateRestart(observation, member),
             PageActions.Pause => EvaluatePause(observation.Snapshot),
             _ => EvaluateResume(observation.Snapshot),
         };
     }
 
-    private static DryRunResult EvaluateRestart(ClusterSnapshot cluster, NodeName name)
+    private static DryRunResult EvaluateRestart(ClusterObservation observation, NodeName name)
     {
+        var cluster = observation.Snapshot;
         if (cluster.Members.FirstOrDefault(member => member.Name == name.Value) is not { State: not null } target)
         {
             return Refuse($"The member \"{name}\" is not part of the cluster, or its agent does not respond.");
@@ -43,11 +44,30 @@ internal static class ActionDryRuns
                 Ok($"The agent on {name} responds, and reports the state \"{target.State}\"."),
                 .. CheckRestart(cluster, target),
             ],
-            [
-                $"The agent on {name} shuts PostgreSQL down in fast mode, which ends all of its sessions.",
-                "The agent starts PostgreSQL again in the same role.",
-            ]
+            ListRestartSteps(target, observation.Survey.Reports.FirstOrDefault(report => report.Name == name))
         );
+    }
+
+    /// <param name="report">The member's last response, or null.</param>
+    internal static ImmutableArray<string> ListRestartSteps(MemberSnapshot target, MemberReport? report)
+    {
+        const string Start = "The agent starts PostgreSQL again in the same role.";
+        if (target.Role != "leader" || report?.Knowledge?.Routing is not { PausesPoolers: true })
+        {
+            return
+            [
+                $"The agent on {target.Name} shuts PostgreSQL down in fast mode, which ends all of its sessions.",
+                Start,
+            ];
+        }
+
+        return
+        [
+            $"The agent on {target.Name} pauses PgBouncer, and waits a limited time for the open transactions.",
+            "The agent shuts PostgreSQL down in fast mode. Clients of a paused pooler wait; others are disconnected.",
+            Start,
+            "PgBouncer is resumed when PostgreSQL accepts writes.",
+        ];
     }
 
     private static IEnumerable<DryRunCheck> CheckRestart(ClusterSnapshot cluster, MemberSnapshot target)
