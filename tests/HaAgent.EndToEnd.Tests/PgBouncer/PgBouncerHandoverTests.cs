@@ -83,6 +83,35 @@ public class PgBouncerHandoverTests : PoolerTestBase
         await clients;
     }
 
+    [Fact]
+    public async Task NamesTheLimit_WhenPauseTimeoutIsTooLongForTtl()
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                UseWitness = false,
+                TtlSeconds = 20,
+            }
+        );
+        Poolers.AddRange(await PgBouncerServer.StartForEachNodeAsync(Cluster));
+        foreach (var node in Cluster.Nodes)
+        {
+            SetOption(node, "pause_timeout", "60s");
+        }
+
+        var leader = await StartAgentsAsync();
+        await using var transaction = await BeginLongTransactionAsync(Poolers[0]);
+
+        var response = await SwitchOverAsync(leader);
+
+        Assert.Contains(
+            "after 7.5 s (pause_timeout is limited to 3/8 of ttl);",
+            response.Body,
+            StringComparison.Ordinal
+        );
+    }
+
     private async Task LogInUntilAsync(PgBouncerServer pooler, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)

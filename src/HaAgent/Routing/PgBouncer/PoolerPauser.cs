@@ -256,8 +256,9 @@ internal sealed class PoolerPauser(
             if (isLastPoll)
             {
                 var noun = busy.Connections == 1 ? "connection" : "connections";
+                var cap = DrainTimeout < options.PauseTimeout ? " (pause_timeout is limited to 3/8 of ttl)" : "";
                 return FormattableString.Invariant(
-                    $"PgBouncer at {console.Address} still uses {busy.Connections} server {noun} for the database {busy.Name} after {DrainTimeout.TotalSeconds:0.##} s"
+                    $"PgBouncer at {console.Address} still uses {busy.Connections} server {noun} for the database {busy.Name} after {DrainTimeout.TotalSeconds:0.##} s{cap}"
                 );
             }
 
