@@ -29,6 +29,9 @@ internal sealed class EventDetector
     private RequestOrigin _reinitOrigin = RequestOrigin.Unknown;
     private bool _hasDiscardedData;
 
+    /// <summary>Why the last handover was aborted before PostgreSQL was stopped; null if it was not.</summary>
+    private string? _handoverAbortDetail;
+
     public EventDetector(IEventSink sink, string scope)
     {
         _sink = sink;
@@ -114,7 +117,10 @@ internal sealed class EventDetector
                 _stops.ExpectRestart(_scheduledRestartOrigin);
                 break;
             case Decision.ResolveScheduledRestart or Decision.ClearFailoverRequest:
-                var message = $"a request was dropped: {Render(view, result.Decision)}";
+                var detail =
+                    result.Decision.Reason.Id == ReasonId.RequestAlreadyAttempted ? _handoverAbortDetail : null;
+                var suffix = detail is null ? "" : $": {detail}";
+                var message = $"a request was dropped: {Render(view, result.Decision)}{suffix}";
                 _writer.WriteFailure(view, EventKinds.Request, message, EventInitiator.ForRule(result.RuleId));
                 break;
             case Decision.Exit exit when exit.Code != 0 || !exit.StopFirst:
@@ -163,6 +169,9 @@ internal sealed class EventDetector
         var took = string.Create(CultureInfo.InvariantCulture, $"in {ended.Duration.TotalSeconds:0.0} s");
         switch (ended.Job, ended.Result)
         {
+            case (JobSpec.StopForHandover, var result):
+                _handoverAbortDetail = (result as JobResult.Aborted)?.Detail;
+                break;
             case (JobSpec.Bootstrap, JobResult.Done):
                 _writer.Write(view, EventKinds.Bootstrap, $"a new cluster was bootstrapped {took}", _jobRule);
                 break;

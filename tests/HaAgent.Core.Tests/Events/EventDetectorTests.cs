@@ -66,6 +66,23 @@ public sealed class EventDetectorTests : IEventSink
     }
 
     [Fact]
+    public void NamesWhyTheLastSwitchoverWasAborted()
+    {
+        var job = new JobSpec.StopForHandover(new("b"), ForShutdown: false, IsManualFailover: false, new(99));
+
+        Assert.EndsWith("attempt failed: busy", Drop(new JobResult.Aborted("busy")), StringComparison.Ordinal);
+        Assert.EndsWith("attempt failed", Drop(new JobResult.Done()), StringComparison.Ordinal);
+
+        string Drop(JobResult result)
+        {
+            NodeView view = Given.Primary();
+            _detector.OnJobEnded(new JobEnded(job, result, view.Settings, _now));
+            Step(view, new Decision.ClearFailoverRequest(new(99), ReasonId.RequestAlreadyAttempted));
+            return _events[^1].Message;
+        }
+    }
+
+    [Fact]
     public void NamesWriteFault_AndDatesTheStopBack()
     {
         Step(Given.Primary());
