@@ -50,6 +50,16 @@ internal static class ValidateCommand
 
         if (errors.Length + dryRun.Problems.Length > 0)
         {
+            if (
+                local.GetNode("haagent.pgbouncer.databases_file") is not null
+                && local.GetSection("postgresql") is null or { Count: 0 }
+            )
+            {
+                await Console.Error.WriteLineAsync(
+                    "hint: this file has no postgresql section. If it is for a pooler host, add the option --follow-leader"
+                );
+            }
+
             return ExitCodes.ConfigurationError;
         }
 

@@ -121,6 +121,23 @@ public sealed class SampleConfigurationTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", true)]
+    [InlineData("postgresql: {data_dir: /nonexistent}", false)]
+    public async Task SuggestsFollowLeader_OnlyForFileWithoutPostgres(string section, bool hasHint)
+    {
+        var file = Path.Combine(_directory.Path, "pgbouncer.yml");
+        await File.WriteAllTextAsync(
+            file,
+            "scope: demo\nhaagent: {pgbouncer: {address: '127.0.0.1:1', databases_file: /nonexistent}}\n" + section,
+            TestContext.Current.CancellationToken
+        );
+
+        var run = await RunAsync("--validate-config", file);
+
+        Assert.Equal((1, hasHint), (run.ExitCode, run.Err.Contains("--follow-leader", StringComparison.Ordinal)));
+    }
+
+    [Theory]
     [InlineData("--generate-config", "--generate-sample-config")]
     [InlineData("--validate-config", "--generate-config")]
     [InlineData("--generate-config", "--dsn")]
