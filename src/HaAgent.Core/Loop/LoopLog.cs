@@ -93,7 +93,7 @@ internal static partial class LoopLog
     )]
     public static partial void LeaseOutlastsTtl(ILogger logger, double expiry, double ttl);
 
-    [LoggerMessage(EventId = 1831, Message = "A delay came close to the margin of {Current}: {Problem}")]
+    [LoggerMessage(EventId = 1831, Message = "A delay came close to or exceeded the margin of {Current}: {Problem}")]
     public static partial void TimingMarginIsSmall(ILogger logger, LogLevel level, Timing current, string problem);
 
     [LoggerMessage(EventId = 2001, Message = "{Reason} (rule {RuleId})")]

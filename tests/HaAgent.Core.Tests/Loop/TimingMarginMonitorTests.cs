@@ -57,6 +57,15 @@ public class TimingMarginMonitorTests
     }
 
     [Fact]
+    public void DoesNotUnderstateStall_WhenItExceedsTheMargin()
+    {
+        using var node = new VirtualNode(FastProfile).StartAsLeader();
+        node.Time.Stall(TimeSpan.FromSeconds(26));
+        node.Time.Run(TimeSpan.FromSeconds(5));
+        Assert.Contains("or exceeded the margin", node.Log.WithEventId(WarningId)[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void CountsFailedAttemptsAsPartOfRenewal()
     {
         using var node = new VirtualNode("""{"ttl":5,"loop_wait":1,"retry_timeout":1}""").StartAsLeader();

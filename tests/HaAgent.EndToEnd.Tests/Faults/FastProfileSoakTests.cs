@@ -103,7 +103,7 @@ public class FastProfileSoakTests : ClusterTestBase
         SoakReport.AddCount(
             "warnings about the timing margin",
             count,
-            CountLogLines("came close to the margin"),
+            CountLogLines("came close to or exceeded the margin"),
             "none"
         );
     }
