@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -77,20 +78,27 @@ internal sealed class HaProxyConfigCommand : CtlCommand
     {
         var scope = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
         var options = HaProxyOptions.Read(context.Settings.Configuration);
-        var poolerPort = ChoosePoolerPort(args, context.Settings.Configuration, options);
+        var pooler = (context.Settings.Configuration["haagent"] as JsonObject)?["pgbouncer"] as JsonObject;
+        var poolersFollowLeader = ChecksPooler(options) || pooler?["databases_file"] is not null;
+        var usesPooler = UsesPooler(args, options, poolersFollowLeader);
+        var holdsClients = usesPooler && poolersFollowLeader;
+        var backends = options.Backends.IsEmpty
+            ? GetDefaultBackends(holdsClients, monitorsPooler: usesPooler && pooler?["address"] is not null)
+            : options.Backends;
         var layout = new HaProxyLayout
         {
             Scope = scope,
             Members = [],
-            Listeners = GetListeners(args, options, usesPooler: poolerPort is not null),
+            Listeners = GetListeners(args, backends),
             StatsPort = GetPort(args, StatsPort, 7000),
             BindAddress = GetBindAddress(args),
-            UsesPooler = poolerPort is not null,
+            HoldsClients = holdsClients,
             UsesPush = !options.Sockets.IsEmpty,
             AdminSockets = GetAdminSockets(args, options),
         };
         RequireDistinctPorts(layout);
 
+        int? poolerPort = usesPooler ? GetPoolerPort(pooler) : null;
         await using var dcs = context.OpenDcs(scope);
         layout = layout with { Members = GetMembers(await dcs.ReadAsync(cancellationToken), poolerPort, context) };
         if (layout.Members.Count == 0)
@@ -129,42 +137,33 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             var text => throw new CtlException($"--bind must be an IP address, not '{PrintableText.Escape(text)}'."),
         };
 
-    /// <summary>Returns the port of the members' poolers, or null if clients are sent to PostgreSQL.</summary>
-    private static int? ChoosePoolerPort(ParsedArguments args, JsonObject configuration, HaProxyOptions options)
-    {
-        var pooler = (configuration["haagent"] as JsonObject)?["pgbouncer"] as JsonObject;
-        var checksPooler = options.Backends.Any(backend => backend.Check.Kind == HaProxyCheckKind.Pooler);
-        var usesPooler = args.GetText(Target) switch
+    private static bool ChecksPooler(HaProxyOptions options) =>
+        options.Backends.Any(backend => backend.Check.Kind == HaProxyCheckKind.Pooler);
+
+    private static bool UsesPooler(ParsedArguments args, HaProxyOptions options, bool poolersFollowLeader) =>
+        args.GetText(Target) switch
         {
-            null => checksPooler || pooler?["databases_file"] is not null,
-            "postgresql" when checksPooler => throw new CtlException(
+            null => poolersFollowLeader,
+            "postgresql" when ChecksPooler(options) => throw new CtlException(
                 "--target postgresql would send writes to replicas, because haagent.haproxy.backends checks /pgbouncer."
             ),
             var target => target == "pgbouncer",
         };
 
+    private static int GetPoolerPort(JsonObject? pooler)
+    {
         // The name of a Unix socket ends with the port, as in .s.PGSQL.6432. A number below 256 is the end of an IPv4
         // address without a port.
         var port = ValueParsers.ParseInteger(ValueParsers.GetText(pooler?["address"])?.Split(':', '.')[^1]);
-        var isPortKnown = port is >= 256 and <= ushort.MaxValue;
-        return (usesPooler, isPortKnown) switch
-        {
-            (false, _) => null,
-            (true, true) => (int?)port,
-            _ => DefaultPoolerPort,
-        };
+        return port is >= 256 and <= ushort.MaxValue ? (int)port : DefaultPoolerPort;
     }
 
     /// <summary>The first backend for writes gets the write port. The others start at the read port.</summary>
     private static List<(HaProxyBackend, int)> GetListeners(
         ParsedArguments args,
-        HaProxyOptions options,
-        bool usesPooler
+        IReadOnlyList<HaProxyBackend> backends
     )
     {
-        IReadOnlyList<HaProxyBackend> backends = options.Backends.IsEmpty
-            ? GetDefaultBackends(usesPooler)
-            : options.Backends;
         var write = backends.FirstOrDefault(backend => backend.Check.Kind != HaProxyCheckKind.Reader);
         var (writePort, readPort) = (GetPort(args, WritePort, 5000), GetPort(args, ReadPort, 5001));
         var listeners = backends
@@ -173,11 +172,16 @@ internal sealed class HaProxyConfigCommand : CtlCommand
         return write is null ? [.. listeners] : [(write, writePort), .. listeners];
     }
 
-    private static HaProxyBackend[] GetDefaultBackends(bool usesPooler) =>
+    /// <summary>A pooler that does not follow the leader passes <c>/pgbouncer</c> on a replica too.</summary>
+    private static ImmutableArray<HaProxyBackend> GetDefaultBackends(bool holdsClients, bool monitorsPooler)
+    {
+        var query = holdsClients || monitorsPooler ? "?pgbouncer=up" : "";
+        return
         [
-            new("write", HaProxyCheck.Parse(usesPooler ? "/pgbouncer" : "/primary")!),
-            new("read", HaProxyCheck.Parse(usesPooler ? "/replica?pgbouncer=up" : "/replica")!),
+            new("write", HaProxyCheck.Parse(holdsClients ? "/pgbouncer" : "/primary" + query)!),
+            new("read", HaProxyCheck.Parse("/replica" + query)!),
         ];
+    }
 
     private static List<HaProxySocket> GetAdminSockets(ParsedArguments args, HaProxyOptions options)
     {

@@ -78,7 +78,7 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
         yield return "    balance roundrobin";
         yield return $"    option httpchk OPTIONS {backend.Check.Target}";
         yield return "    http-check expect status 200";
-        var keepsSessions = layout.UsesPooler && backend.Check.Kind != HaProxyCheckKind.Reader;
+        var keepsSessions = layout.HoldsClients && backend.Check.Kind != HaProxyCheckKind.Reader;
         if (keepsSessions)
         {
             yield return "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";

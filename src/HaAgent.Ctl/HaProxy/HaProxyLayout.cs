@@ -16,8 +16,8 @@ internal sealed record HaProxyLayout
     /// <summary>The address to listen on, or null for all addresses.</summary>
     public IPAddress? BindAddress { get; init; }
 
-    /// <summary>Whether clients are sent to PgBouncer instead of PostgreSQL.</summary>
-    public bool UsesPooler { get; init; }
+    /// <summary>Whether clients are sent to poolers that follow the leader, and so survive a switchover.</summary>
+    public bool HoldsClients { get; init; }
 
     /// <summary>Whether the agents push changes of role to HAProxy.</summary>
     public bool UsesPush { get; init; }

@@ -81,6 +81,20 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.Matches("\n    server n0 .* tcp-ut 30s\n", write);
     }
 
+    [Theory]
+    [InlineData("{}", "")]
+    [InlineData("""{"haagent":{"pgbouncer":{"address":"127.0.0.1:6432"}}}""", "?pgbouncer=up")]
+    [InlineData("""{"haagent":{"haproxy":{"backends":{"write":"/primary","read":"/replica"}}}}""", "")]
+    public async Task SendsWritesOnlyToThePrimarysPooler_WhenPoolersDoNotFollowTheLeader(string settings, string query)
+    {
+        var sections = (await PrintAsync(settings, "--target=pgbouncer")).Split("\nlisten ");
+
+        Assert.Contains($"OPTIONS /primary{query}\n", sections[1], StringComparison.Ordinal);
+        Assert.Contains("server n0 10.0.0.1:6432 ", sections[1], StringComparison.Ordinal);
+        Assert.Contains("shutdown-sessions", sections[1], StringComparison.Ordinal);
+        Assert.Contains($"OPTIONS /replica{query}\n", sections[2], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task FollowsTheSettingsOfThePush()
     {
