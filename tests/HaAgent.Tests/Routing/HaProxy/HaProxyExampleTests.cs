@@ -1,0 +1,20 @@
+using HaAgent.Testing;
+
+namespace HaAgent.Tests.Routing.HaProxy;
+
+public class HaProxyExampleTests
+{
+    /// <summary>After a start or a reload, HAProxy sends writes to each replica until it has checked it.</summary>
+    [Fact]
+    public void EveryExampleChecksItsServersAtOnce()
+    {
+        var examples = Directory
+            .GetFiles(Path.Join(Checkout.RootDirectory, "packaging"), "*.cfg", SearchOption.AllDirectories)
+            .Select(File.ReadAllText)
+            .Where(text => text.Contains("option httpchk", StringComparison.Ordinal))
+            .ToList();
+
+        Assert.NotEmpty(examples);
+        Assert.All(examples, text => Assert.Contains("\n    max-spread-checks 10ms\n", text, StringComparison.Ordinal));
+    }
+}
