@@ -76,7 +76,8 @@ groups:
           runbook_url: docs/troubleshooting.md#clients-cannot-connect
 
       - alert: HaAgentFloatingIpMissing
-        expr: sum by (scope) (haagent_floating_ip_held) == 0
+        # No member of a standby cluster holds the address.
+        expr: sum by (scope) (haagent_floating_ip_held) == 0 unless on (scope) patroni_standby_leader == 1
         for: 1m
         labels:
           severity: critical

@@ -183,6 +183,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'haagent_floating_ip_held{scope="demo",name="a"}', values: '0x20' }
+      - { series: 'patroni_standby_leader{scope="demo",name="a"}', values: '0x20' }
     alert_rule_test:
       - alertname: HaAgentFloatingIpMissing
         eval_time: 15m
@@ -196,6 +197,8 @@ tests:
     input_series:
       - { series: 'haagent_floating_ip_held{scope="demo",name="a"}', values: '0x20' }
       - { series: 'haagent_floating_ip_held{scope="demo",name="b"}', values: '1x20' }
+      - { series: 'haagent_floating_ip_held{scope="standby",name="a"}', values: '0x20' }
+      - { series: 'patroni_standby_leader{scope="standby",name="a"}', values: '1x20' }
     alert_rule_test:
       - alertname: HaAgentFloatingIpMissing
         eval_time: 15m
