@@ -18,7 +18,7 @@ using HaAgent.Runtime;
 namespace HaAgent.Setup;
 
 /// <summary>The findings of <see cref="StartupDryRun"/>.</summary>
-/// <param name="Problems">Errors that would prevent a start.</param>
+/// <param name="Problems">Errors that would prevent a start, or the use of a floating IP address.</param>
 /// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
 internal sealed record StartupDryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
 {
@@ -83,7 +83,7 @@ internal static class StartupDryRun
 
         var haProxy = ReadCollectingErrors(local.Root, HaProxyOptions.Read, errors) ?? HaProxyOptions.None;
         warnings.AddRange(await HaProxyPreflight.GetWarningsAsync(haProxy, local, ignoreListenPort, cancellationToken));
-        warnings.AddRange(CheckFloatingIps(local.Root, errors));
+        warnings.AddRange(CheckFloatingIps(local.Root, hasLocalPooler: poolers?.Address is not null, errors));
         warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =
         [
@@ -115,10 +115,20 @@ internal static class StartupDryRun
         );
     }
 
-    private static IEnumerable<string> CheckFloatingIps(JsonObject root, List<ConfigurationException> errors) =>
-        ReadCollectingErrors(root, FloatingIpOptions.Read, errors) is { IsDefault: false } addresses
-            ? FloatingIpChecks.GetWarnings(root, addresses)
-            : [];
+    private static IEnumerable<string> CheckFloatingIps(
+        JsonObject root,
+        bool hasLocalPooler,
+        List<ConfigurationException> errors
+    )
+    {
+        if (ReadCollectingErrors(root, FloatingIpOptions.Read, errors) is not { IsDefault: false } addresses)
+        {
+            return [];
+        }
+
+        errors.AddRange(addresses.Select(FloatingIpChecks.FindError).OfType<ConfigurationException>());
+        return addresses.SelectMany(address => FloatingIpChecks.GetWarnings(root, address, hasLocalPooler)).Distinct();
+    }
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)
     {

@@ -186,7 +186,23 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         }
 
         await WaitForListedProblemAsync(primary, "floating IP address: another host with the MAC address");
+        await AssertValidationWarnsAsync(primary, hasCapabilities: true, $" answers for {taken[1]}, which is correct");
+        await AssertValidationWarnsAsync(primary, hasCapabilities: false, "cannot check whether another host answers");
         await ReloadAsync(primary, configuration, expectedAddresses: 2);
+    }
+
+    private async Task AssertValidationWarnsAsync(TestNode node, bool hasCapabilities, string warning)
+    {
+        var user = hasCapabilities ? ServiceUser.CommandPrefixWithNetworkCapabilities : ServiceUser.CommandPrefix;
+        string[] validate = [AgentBinaries.Agent, "--validate-config", "-i", node.ConfigurationFile];
+        var result = await CommandRunner.RunAsync(
+            InstalledPrograms.Ip,
+            ["netns", "exec", Network[node.Name].Namespace, .. user, .. validate],
+            LongTimeout
+        );
+
+        Assert.Contains(warning, result.EnsureSuccess().Err, StringComparison.Ordinal);
+        Assert.DoesNotContain("in no subnet", result.Err, StringComparison.Ordinal);
     }
 
     private async Task AssertHostProblemsAreReportedAsync(TestNode replica)

@@ -92,15 +92,30 @@ public class FloatingAddressTests
     }
 
     [Fact]
-    public void WarnsAboutMissingInterfaceAndListenAddress()
+    public void WarnsAboutListenAddress()
     {
         var root = CreateRoot("{'address': ['192.0.2.100/24', '2001:db8::100'], 'interface': 'nowhere0'}");
 
-        var warnings = string.Join('\n', FloatingIpChecks.GetWarnings(root, FloatingIpOptions.Read(root)));
+        var warnings = string.Join(
+            '\n',
+            FloatingIpOptions
+                .Read(root)
+                .SelectMany(address => FloatingIpChecks.GetWarnings(root, address, hasLocalPooler: false))
+        );
 
-        Assert.Contains("the interface nowhere0 does not exist", warnings, StringComparison.Ordinal);
         Assert.Contains("will not listen on 2001:db8::100", warnings, StringComparison.Ordinal);
         Assert.DoesNotContain("will not listen on 192.0.2.100", warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AcceptsAddressInSubnetOfInterface()
+    {
+        var address = new FloatingIpOptions(System.Net.IPAddress.Parse("127.0.0.100"), "lo");
+
+        var warnings = string.Join('\n', FloatingIpChecks.GetWarnings([], address, hasLocalPooler: true));
+
+        Assert.Null(FloatingIpChecks.FindError(address));
+        Assert.DoesNotContain("subnet", warnings, StringComparison.Ordinal);
     }
 
     /// <summary>Each level of the kernel's timer wheel has 63 usable slots, and is eight times as coarse.</summary>

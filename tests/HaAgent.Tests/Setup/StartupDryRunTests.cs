@@ -159,6 +159,33 @@ public sealed class StartupDryRunTests : IDisposable
     }
 
     [Fact]
+    public async Task ReportsMissingInterfaceOfFloatingIpOnce() =>
+        Assert.StartsWith(
+            "haagent.floating_ip: the interface nowhere0 does not exist",
+            Assert.Single(
+                await FindProblemsAsync(
+                    """{ "haagent": { "floating_ip": { "address": ["192.0.2.7", "192.0.2.8"], "interface": "nowhere0" } } }"""
+                )
+            ),
+            StringComparison.Ordinal
+        );
+
+    [Theory]
+    [InlineData("""{ "poolers": ["127.0.0.1:1"] }""", true)]
+    [InlineData("""{ "address": "127.0.0.1:1" }""", false)]
+    public async Task WarnsAboutFloatingIpThatClientsCannotReach(string poolers, bool needsPostgres)
+    {
+        var result = await RunAsync(
+            $$"""{ "haagent": { "floating_ip": { "address": "192.0.2.7", "interface": "lo" }, "pgbouncer": {{poolers}} } }"""
+        );
+
+        var warnings = string.Join('\n', result.Warnings);
+        Assert.Empty(result.Problems);
+        Assert.Contains("192.0.2.7 is in no subnet of the interface lo", warnings, StringComparison.Ordinal);
+        Assert.Equal(needsPostgres, warnings.Contains("will not listen on 192.0.2.7", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task ReportsAllErrors() =>
         Assert.Equal(
             ["postgresql.config_dir", "postgresql.proxy_address", "postgresql.x.command"],

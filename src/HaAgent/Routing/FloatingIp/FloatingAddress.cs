@@ -85,7 +85,7 @@ internal sealed class FloatingAddress(FloatingIpOptions options, TimeProvider cl
         }
 
         var isWanted = claim.Action is FloatingIpAction.Hold || (claim.Action is FloatingIpAction.Keep && _isOwner);
-        var problem = FloatingIpChecks.FindHostProblems(options, index, assignments).FirstOrDefault();
+        var problem = FloatingIpChecks.FindHostProblem(options, index, assignments);
         if (problem is not null || !(isWanted || claim.Action is FloatingIpAction.Prepare))
         {
             CloseNeighbors();
