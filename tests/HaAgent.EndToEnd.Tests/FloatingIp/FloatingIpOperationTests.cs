@@ -31,6 +31,37 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         });
     }
 
+    [Fact]
+    public Task ReportsOnceThatAnAddressCannotBeAdded() =>
+        RunAsync(new ClusterOptions { LoopWaitSeconds = 1 }, async () =>
+        {
+            const string Ended = "The problem with the floating IP address";
+            var primary = await WaitForHolderAsync();
+            var (host, replica) = (Network[primary.Name], GetOther(primary));
+            var endedBefore = CountLogLines(primary, Ended);
+
+            // The kernel rejects IPv6 addresses on an interface whose MTU is below 1280.
+            await host.RunIpAsync("link", "set", "eth0", "mtu", "1279");
+            await WaitForListedProblemAsync(
+                primary,
+                $"floating IP address: {Network.FloatingIPv6Address} cannot be managed"
+            );
+            await Eventually.AssertHoldsForAsync("the problem has not ended", TimeSpan.FromSeconds(2), () =>
+                Task.FromResult(CountLogLines(primary, Ended) == endedBefore)
+            );
+
+            await host.RunIpAsync("link", "set", "eth0", "mtu", "1500");
+            await WaitForAddressesAsync(primary, 2);
+            await Eventually.HoldsAsync("the problem has ended", LongTimeout, () =>
+                CountLogLines(primary, Ended) == endedBefore + 1
+            );
+
+            // A replica reports the setting before a failover depends on it.
+            const string DisableIPv6 = "echo 1 > /proc/sys/net/ipv6/conf/eth0/disable_ipv6";
+            await host.RunIpAsync("netns", "exec", Network[replica.Name].Namespace, "sh", "-c", DisableIPv6);
+            await WaitForListedProblemAsync(replica, "floating IP address: IPv6 is disabled on eth0");
+        });
+
     private async Task AssertAddressesAreNoSourceAsync(TestNode primary)
     {
         // The longest common prefix would select the floating address for the second destination.

@@ -98,7 +98,16 @@ internal sealed class FloatingAddress(FloatingIpOptions options, TimeProvider cl
         var renewAt = IsHeld ? Renew(index, deadline) : Instant.Never;
         var neighbors = OpenNeighbors(index);
         var nextFrameAt = neighbors.Update(Now, IsHeld);
-        Report(neighbors.OtherOwner is { } owner ? FloatingIpChecks.DescribeConflict(options, owner) : null);
+        if (neighbors.OtherOwner is { } owner)
+        {
+            Report(FloatingIpChecks.DescribeConflict(options, owner));
+        }
+        else if (IsHeld || !isWanted)
+        {
+            // A problem with a wanted address lasts until the address is added, because the kernel may reject it again.
+            Report(problem: null);
+        }
+
         if (isWanted && !IsHeld && neighbors.IsFree(Now) && TryAdd(index, deadline))
         {
             // The next update compares the deadline with the clock again before it sends the first announcement.
