@@ -41,7 +41,10 @@ public class FloatingIpOperationTests : FloatingIpTestBase
             var endedBefore = CountLogLines(primary, Ended);
 
             // The kernel rejects IPv6 addresses on an interface whose MTU is below 1280.
-            await host.RunIpAsync("link", "set", "eth0", "mtu", "1279");
+            await host.RunIpAsync("link", "add", "small0", "up", "mtu", "1279", "type", "veth");
+            var configuration = primary.Configuration.WithFloatingIp(Network.FloatingIPv6Address);
+            configuration.LocalOverrides["haagent"]!["floating_ip"]!["interface"] = "small0";
+            await ReloadAsync(primary, configuration, expectedAddresses: 0);
             await WaitForListedProblemAsync(
                 primary,
                 $"floating IP address: {Network.FloatingIPv6Address} cannot be managed"
@@ -50,8 +53,8 @@ public class FloatingIpOperationTests : FloatingIpTestBase
                 Task.FromResult(CountLogLines(primary, Ended) == endedBefore)
             );
 
-            await host.RunIpAsync("link", "set", "eth0", "mtu", "1500");
-            await WaitForAddressesAsync(primary, 2);
+            await host.RunIpAsync("link", "set", "small0", "mtu", "1500");
+            await WaitForAddressesAsync(primary, 1);
             await Eventually.HoldsAsync("the problem has ended", LongTimeout, () =>
                 CountLogLines(primary, Ended) == endedBefore + 1
             );
