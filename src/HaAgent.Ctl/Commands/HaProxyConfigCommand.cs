@@ -85,6 +85,13 @@ internal sealed class HaProxyConfigCommand : CtlCommand
         var backends = options.Backends.IsEmpty
             ? GetDefaultBackends(holdsClients, monitorsPooler: usesPooler && pooler?["address"] is not null)
             : options.Backends;
+        if (holdsClients && !backends.Any(backend => backend.Check.Kind == HaProxyCheckKind.Pooler))
+        {
+            context.Log.Warning(
+                "No backend checks /pgbouncer, so HAProxy refuses new clients during a switchover. Use that path for writes in haagent.haproxy.backends."
+            );
+        }
+
         var layout = new HaProxyLayout
         {
             Scope = scope,

@@ -95,6 +95,19 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.Contains($"OPTIONS /replica{query}\n", sections[2], StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/primary", true)]
+    [InlineData("/pgbouncer", false)]
+    public async Task Warns_WhenTheWriteBackendDefeatsThePoolerHandover(string path, bool warns)
+    {
+        var settings =
+            $$"""{"haagent": {"pgbouncer": {"databases_file": "/a"}, "haproxy": {"backends": {"w": "{{path}}"} } } }""";
+
+        var result = await new InProcessCtl(_cluster) { Configuration = settings }.RunAsync("haproxy-config", "batman");
+
+        Assert.Equal((0, warns), (result.ExitCode, result.Error.Contains("refuses new", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task FollowsTheSettingsOfThePush()
     {
