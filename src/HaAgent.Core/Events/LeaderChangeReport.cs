@@ -55,7 +55,7 @@ public static class LeaderChangeReport
         findings.Stop?.IsFailure ?? IsUnplanned(takeover);
 
     private static bool IsUnplanned(Takeover takeover) =>
-        takeover.Previous is not null
+        takeover is { Previous: not null, HasKeptLock: false }
         && (takeover.Loss?.Cause == LockEndCause.Expired || takeover.Request is not { IsSwitchover: true });
 
     private static string Describe(Takeover takeover, TakeoverFindings findings, bool isFailure)
@@ -66,6 +66,11 @@ public static class LeaderChangeReport
             return request is null
                 ? $"{leader} became the leader of a cluster that had no leader"
                 : $"{request.Action} to {leader} at an operator's request; the cluster had no leader";
+        }
+
+        if (takeover.HasKeptLock && findings.Stop is null)
+        {
+            return $"{leader} was promoted while it already held the leader lock";
         }
 
         var cause = findings.Stop?.Cause ?? InferCause(previous, takeover, findings);

@@ -42,6 +42,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
         }
 
         _lastCluster = view.Cluster;
+        DetectPromotionUnderKeptKey(view, result);
         TrackPromotion(view, result.Decision);
         _acquiringRuleId = result.Decision switch
         {
@@ -216,6 +217,34 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
         {
             stops.LeaderStop = null;
         }
+    }
+
+    /// <summary>
+    /// A leader key can outlast a demotion, for example because a restart of etcd extends all leases. The DCS then
+    /// shows no leader change, so the promotion itself starts the event.
+    /// </summary>
+    private void DetectPromotionUnderKeptKey(NodeView view, RuleDecision result)
+    {
+        if (_promotion is not null || result.Decision is not Decision.StartJob { Job: JobSpec.Promote })
+        {
+            return;
+        }
+
+        _promotion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        var takeover = new Takeover(view.Self, new Member { Name = view.Self }, view.At)
+        {
+            HasKeptLock = true,
+            OwnStop = stops.LeaderStop,
+            Promotion = _promotion.Task,
+        };
+        var shared = Create(view, EventKinds.LeaderChange, $"{view.Self} {view.Utc.UtcTicks}", message: "");
+        var draft = shared.Draft with
+        {
+            PreviousLeader = view.Self.Value,
+            Initiator = EventInitiator.ForRule(result.RuleId),
+        };
+        sink.Record(shared with { Draft = draft, Takeover = takeover });
+        stops.LeaderStop = null;
     }
 
     private void TrackPromotion(NodeView view, Decision decision)

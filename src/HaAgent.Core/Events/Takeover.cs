@@ -8,6 +8,12 @@ namespace HaAgent.Core.Events;
 /// <param name="At">When this member saw the new leader key.</param>
 public sealed record Takeover(NodeName Leader, Member? Previous, Instant At)
 {
+    /// <summary>
+    /// Whether this member is promoted under a leader key that it already held. <see cref="At"/> is then the start of
+    /// the promotion.
+    /// </summary>
+    public bool HasKeptLock { get; init; }
+
     /// <summary>How the previous leader key disappeared; null if this member did not see the lock free.</summary>
     public LeaderLoss? Loss { get; init; }
 

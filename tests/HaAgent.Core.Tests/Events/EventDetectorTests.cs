@@ -161,6 +161,31 @@ public sealed class EventDetectorTests : IEventSink
     }
 
     [Fact]
+    public async Task ReportsPromotionOnce_WhenLeaderKeyOutlastsTheFence()
+    {
+        var promote = new Decision.StartJob(new JobSpec.Promote(new(2), Instant.Never), ReasonId.Leading);
+        Step(Given.Primary());
+        Step(Given.Primary().WithDcsUnavailable(), new Decision.Fence(_now, ReasonId.LeaseAboutToExpire));
+        Step(Given.Replica("a").WithDcsUnavailable());
+        Step(Given.Replica("a"));
+        Step(Given.Replica("a"), promote);
+        Step(Given.Replica("a"), promote);
+        Step(Given.Primary());
+
+        var shared = Assert.Single(_shared);
+        var takeover = shared.Takeover!;
+        var findings = new TakeoverFindings { Stop = takeover.OwnStop, Promotion = await takeover.Promotion! };
+        var change = LeaderChangeReport.Complete(shared.Draft, takeover, findings);
+        Assert.StartsWith(
+            "a is the leader again after an interruption: a could not renew its lease",
+            change.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Equal((EventKinds.LeaderChange, "a", 5000), (change.Kind, change.Member, change.GapMs));
+        Assert.Null(_stop);
+    }
+
+    [Fact]
     public void IgnoresMemberKeysThatExpiredDuringDcsOutage()
     {
         Step(Given.Replica());
