@@ -20,9 +20,9 @@ internal sealed class EventDetector
     private readonly LocalEventWriter _writer;
     private readonly ServerStopTracker _stops;
     private readonly SharedEventDetector _shared;
+    private readonly ProblemReporter _dcsProblems;
+    private readonly ProblemReporter _memberProblems;
     private bool _hasStarted;
-    private bool _isDcsUnavailable;
-    private string? _problem;
     private JobEnded? _endedJob;
     private EventInitiator _jobRule = EventInitiator.Agent;
     private RequestOrigin _scheduledRestartOrigin = RequestOrigin.Unknown;
@@ -38,6 +38,8 @@ internal sealed class EventDetector
         _writer = new LocalEventWriter(sink);
         _stops = new ServerStopTracker(sink, _writer);
         _shared = new SharedEventDetector(sink, scope, _stops);
+        _dcsProblems = new ProblemReporter(sink, _writer, _ => "the DCS is reachable again");
+        _memberProblems = new ProblemReporter(sink, _writer, problem => $"resolved: {problem}");
     }
 
     /// <summary>
@@ -63,44 +65,11 @@ internal sealed class EventDetector
             ReportJob(view, ended);
         }
 
-        ReportDcs(view);
-        ReportProblem(view, problem);
+        _dcsProblems.Update(view, view.IsDcsUnavailable() ? "the DCS is unreachable from this member" : null);
+        _memberProblems.Update(view, problem);
         _stops.Update(view, result);
         _shared.Update(view, result);
         ReportDecision(view, result);
-    }
-
-    private void ReportDcs(NodeView view)
-    {
-        if (view.IsDcsUnavailable() == _isDcsUnavailable)
-        {
-            return;
-        }
-
-        _isDcsUnavailable = !_isDcsUnavailable;
-        var (kind, message) = _isDcsUnavailable
-            ? (EventKinds.Problem, "the DCS is unreachable from this member")
-            : (EventKinds.ProblemResolved, "the DCS is reachable again");
-        _writer.Write(view, kind, message, EventInitiator.Agent, _isDcsUnavailable);
-    }
-
-    private void ReportProblem(NodeView view, string? problem)
-    {
-        if (problem == _problem)
-        {
-            return;
-        }
-
-        if (problem is null)
-        {
-            _writer.Write(view, EventKinds.ProblemResolved, $"resolved: {_problem}", EventInitiator.Agent);
-        }
-        else if (LocalEventWriter.RemoveNumbers(problem) != LocalEventWriter.RemoveNumbers(_problem))
-        {
-            _writer.Write(view, EventKinds.Problem, problem, EventInitiator.Agent, isWarning: true);
-        }
-
-        _problem = problem;
     }
 
     private void ReportDecision(NodeView view, RuleDecision result)

@@ -15,7 +15,7 @@ internal sealed partial class LocalEventWriter(IEventSink sink)
     private long _count;
 
     /// <summary>Returns the text without its numbers, which change while the situation stays the same.</summary>
-    public static string? RemoveNumbers(string? text) => text is null ? null : Number().Replace(text, "");
+    public static string RemoveNumbers(string text) => Number().Replace(text, "");
 
     public ClusterEvent Create(NodeView view, string kind, string message) =>
         new()

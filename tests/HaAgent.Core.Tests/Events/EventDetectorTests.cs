@@ -101,9 +101,48 @@ public sealed class EventDetectorTests : IEventSink
         Step(Given.Replica(), problem: "replica creation failed after 2 attempts");
         Step(Given.Replica(), problem: "replica creation failed after 10 attempts");
         Step(Given.Replica());
+        Step(Given.Replica(), seconds: 15);
         Assert.Equal(
             [EventKinds.Agent, EventKinds.Problem, EventKinds.ProblemResolved],
             _events.Select(entry => entry.Kind)
+        );
+    }
+
+    [Theory]
+    [InlineData(null, "blocked", "resolved: blocked")]
+    [InlineData("other", "blocked", "other", "resolved: other")]
+    public void RecordsFlappingProblemOnce(string? alternative, params string[] messages)
+    {
+        for (var round = 0; round < 40; round++)
+        {
+            Step(Given.Replica(), problem: "blocked");
+            Step(Given.Replica(), problem: alternative, seconds: 2);
+        }
+
+        Step(Given.Replica());
+        Step(Given.Replica(), seconds: 15);
+        Assert.Equal(messages, _events.Skip(1).Select(entry => entry.Message));
+    }
+
+    [Fact]
+    public void IgnoresMomentaryProblem()
+    {
+        Step(Given.Replica().WithDcsUnavailable(), problem: "the timeline cannot be compared");
+        Step(Given.Replica(), seconds: 0.037);
+        Step(Given.Replica(), seconds: 60);
+        Assert.Equal([EventKinds.Agent], _events.Select(entry => entry.Kind));
+    }
+
+    [Fact]
+    public void DatesProblemEventsBackToTheChange()
+    {
+        Step(Given.Replica().WithDcsUnavailable());
+        Step(Given.Replica().WithDcsUnavailable(), seconds: 10);
+        Step(Given.Replica());
+        Step(Given.Replica(), seconds: 20);
+        Assert.Equal(
+            [(EventKinds.Problem, Given.Today.AddSeconds(1)), (EventKinds.ProblemResolved, Given.Today.AddSeconds(12))],
+            _events.Skip(1).Select(entry => (entry.Kind, entry.Time))
         );
     }
 
@@ -227,12 +266,13 @@ public sealed class EventDetectorTests : IEventSink
                 }
             );
 
-    /// <summary>Runs one iteration, one second after the previous one.</summary>
-    private void Step(NodeView view, Decision? decision = null, string? problem = null)
+    /// <summary>Runs one iteration, by default one second after the previous one.</summary>
+    private void Step(NodeView view, Decision? decision = null, string? problem = null, double seconds = 1)
     {
-        _now += TimeSpan.FromSeconds(1);
+        _now += TimeSpan.FromSeconds(seconds);
         var sql = view.Sql() is { } answered ? answered with { QueriedAt = _now } : view.Postgres.Sql;
-        view = view with { At = _now, Postgres = view.Postgres with { Sql = sql } };
+        view = view with { At = _now, Utc = Given.Today + (_now - Given.Now) };
+        view = view with { Postgres = view.Postgres with { Sql = sql } };
         _detector.Update(view, new("T1", decision ?? new Decision.Wait(ReasonId.Leading)), problem);
     }
 }
