@@ -37,6 +37,9 @@ public sealed record ClusterEvent
     /// <summary>The leader before a leader change; null for other events, or if it is unknown.</summary>
     public string? PreviousLeader { get; init; }
 
+    /// <summary>What the winner of an automatic election knew about the members; else null.</summary>
+    public string? Election { get; init; }
+
     /// <summary>For how many milliseconds the cluster accepted no writes; null if unknown or not applicable.</summary>
     public long? GapMs { get; init; }
 
@@ -68,6 +71,7 @@ public sealed record ClusterEvent
             Initiator = Initiator.ToPrintable(),
             Reason = Limit(Reason, MaxMessageLength),
             PreviousLeader = Limit(PreviousLeader),
+            Election = Limit(Election, MaxMessageLength),
             Phases = Phases
                 ?.OfType<EventPhase>()
                 .Take(MaxPhases)

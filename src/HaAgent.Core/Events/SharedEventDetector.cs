@@ -27,6 +27,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
     private FailoverRequest? _request;
     private RequestSearch? _requestSearch;
     private string? _acquiringRuleId;
+    private string? _election;
     private bool _isLeaderlessReported;
     private TaskCompletionSource<PromotionTimes?>? _promotion;
     private Instant? _writableAt;
@@ -44,11 +45,11 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
         _lastCluster = view.Cluster;
         DetectPromotionUnderKeptKey(view, result);
         TrackPromotion(view, result.Decision);
-        _acquiringRuleId = result.Decision switch
+        (_acquiringRuleId, _election) = result.Decision switch
         {
-            Decision.AcquireLock => result.RuleId,
-            Decision.CreateFirstLock => null,
-            _ => _acquiringRuleId,
+            Decision.AcquireLock => (result.RuleId, ElectionSummary.Describe(view)),
+            Decision.CreateFirstLock => (null, null),
+            _ => (_acquiringRuleId, _election),
         };
     }
 
@@ -142,7 +143,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
             OnNewLeader(view, key);
         }
 
-        (_leaderKey, _isLeaderlessReported) = (key, false);
+        (_leaderKey, _isLeaderlessReported, _election) = (key, false, null);
         if (!cluster.Failover.IsPresent)
         {
             (_request, _requestSearch) = (null, null);
@@ -199,6 +200,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
         {
             Member = key.Name.Value,
             PreviousLeader = _previousLeader?.Name.Value,
+            Election = isSelf && request is null ? _election : null,
             Initiator = (request, isSelf ? _acquiringRuleId : null) switch
             {
                 (null, { } ruleId) => EventInitiator.ForRule(ruleId),

@@ -11,7 +11,7 @@ internal static class EventText
 
     private static readonly int KindWidth = EventKinds.All.Max(kind => kind.Length);
 
-    /// <summary>Returns one line for the event, and indented lines for its reason and its gap in writes.</summary>
+    /// <summary>Returns one line for the event, and indented lines for its details.</summary>
     public static string Render(ClusterEvent entry, int memberWidth, TimeZoneInfo zone)
     {
         var culture = CultureInfo.InvariantCulture;
@@ -22,6 +22,11 @@ internal static class EventText
         if (entry.Reason is not null)
         {
             text.Append(culture, $"{Indent}reason: {entry.Reason}\n");
+        }
+
+        if (entry.Election is not null)
+        {
+            text.Append(culture, $"{Indent}election: {entry.Election}\n");
         }
 
         if (entry.GapMs is { } gap)

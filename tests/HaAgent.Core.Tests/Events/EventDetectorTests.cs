@@ -225,6 +225,24 @@ public sealed class EventDetectorTests : IEventSink
     }
 
     [Fact]
+    public void StatesWhatTheWinnerKnewInTheElection()
+    {
+        var election = Given
+            .Replica()
+            .WithLeaderLost()
+            .WithCluster(c => c with { Status = c.Status with { Optime = Given.DefaultLsn } })
+            .WithUnreachablePeer("a")
+            .WithPeer("c", 0x3000000);
+        Step(Given.Replica());
+        Step(election, new Decision.AcquireLock(ReasonId.Leading));
+        Step(Given.Replica().WithLeader("b"));
+        Assert.Equal(
+            "b was at LSN 0/5000000; a was unreachable; c was at 0/3000000, and exceeded maximum_lag_on_failover",
+            Assert.Single(_shared).Draft.Election
+        );
+    }
+
+    [Fact]
     public void IgnoresMemberKeysThatExpiredDuringDcsOutage()
     {
         Step(Given.Replica());

@@ -10,7 +10,7 @@ public class EventsCommandTests
     private const string LeaderChange = """
         {"id":"1","time":"2023-09-13T20:00:00Z","member":"n0","kind":"leader_change","message":"switchover\u001b[2J",
         "initiator":{"type":"operator","operator":"alice","address":"10.0.0.7"},"reason":"a\nb","gap_ms":30,
-        "phases":[{"name":"fence","ms":20},{"name":"promotion","ms":10}]}
+        "election":"n0 was at LSN 0/1","phases":[{"name":"fence","ms":20},{"name":"promotion","ms":10}]}
         """;
 
     private const string Crash = """
@@ -38,6 +38,7 @@ public class EventsCommandTests
             2023-09-13 16:00:00.000-03:00  n1  crash             crashed [agent]
             2023-09-13 17:00:00.000-03:00  n0  leader_change     switchover\u001b[2J [alice from 10.0.0.7]
                 reason: a\u000ab
+                election: n0 was at LSN 0/1
                 no writes for 30 ms: fence 20 ms, promotion 10 ms
 
             """,
