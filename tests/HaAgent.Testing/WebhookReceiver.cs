@@ -29,6 +29,9 @@ public sealed class WebhookReceiver : IAsyncDisposable
     /// <summary>Whether requests that arrive now never get a response.</summary>
     public bool IsHung { get; set; }
 
+    /// <summary>Whether to respond like an HTTP/1.0 server that is slow to close the connection.</summary>
+    public bool ClosesLate { get; set; }
+
     public static WebhookReceiver Start()
     {
         var receiver = new WebhookReceiver();
@@ -70,8 +73,14 @@ public sealed class WebhookReceiver : IAsyncDisposable
             Requests.Enqueue(new ReceivedWebhook(headers, new string(body)));
             await Task.Delay(delay, _stop.Token);
             var code = StatusCodes.TryDequeue(out var next) ? next : 204;
-            var response = $"HTTP/1.1 {code} x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+            var response = ClosesLate
+                ? $"HTTP/1.0 {code} x\r\nContent-Length: 0\r\n\r\n"
+                : $"HTTP/1.1 {code} x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(response), _stop.Token);
+            if (ClosesLate)
+            {
+                await reader.ReadLineAsync(_stop.Token);
+            }
         }
     }
 }

@@ -71,7 +71,7 @@ internal sealed class WebhookSender : IDisposable
     /// <summary>Applies reloaded settings to all later attempts, including those for queued events.</summary>
     /// <exception cref="ConfigurationException">The CA file is unusable.</exception>
     /// <remarks>
-    /// The old client is not disposed, because it may be in use. Its idle connections close by themselves.
+    /// The old client is not disposed, because it may be in use. It keeps no idle connections.
     /// </remarks>
     public void ApplyOptions(WebhookOptions options) => _endpoint = CreateEndpoint(options);
 
@@ -107,7 +107,8 @@ internal sealed class WebhookSender : IDisposable
             ActivityHeadersPropagator = null,
             ConnectTimeout = options.Timeout,
             MaxResponseDrainSize = 64 << 10,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(1),
+            // An HTTP/1.0 server closes the connection without announcing it, so a reused connection would fail.
+            PooledConnectionLifetime = TimeSpan.Zero,
             SslOptions = CreateTlsOptions(options),
         };
         return new Endpoint(options, new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan });

@@ -63,6 +63,17 @@ public class WebhookSenderTests
         Assert.DoesNotContain("hunter2", string.Concat(log.GetLines(LogLevel.Warning)), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task DoesNotReuseConnectionThatTheServerIsAboutToClose()
+    {
+        await using var receiver = WebhookReceiver.Start();
+        using var log = new CapturedLog();
+        receiver.ClosesLate = true;
+        await SendAsync(receiver, log, EventJournalTests.CreateEvent("1"), EventJournalTests.CreateEvent("2"));
+        Assert.Equal(2, receiver.Requests.Count);
+        Assert.Empty(log.GetLines(LogLevel.Warning));
+    }
+
     [Theory]
     [InlineData("webhooks: 'https://h/hunter2'", "haagent.webhooks")]
     [InlineData("webhooks: ['https://h/hunter2']", "haagent.webhooks.0")]
@@ -97,6 +108,14 @@ public class WebhookSenderTests
         );
         var options = EventOptions.Read(LocalConfiguration.Load(file, new Dictionary<string, string>()).Root);
         Assert.Equal("key"u8.ToArray(), options.Webhooks[1].SigningKey);
+    }
+
+    private static async Task SendAsync(WebhookReceiver receiver, CapturedLog log, params ClusterEvent[] events)
+    {
+        var options = Read($"webhooks: [{{url: '{receiver.Url}', kinds: [problem]}}]").Webhooks[0];
+        using var sender = new WebhookSender(options, "demo", TimeProvider.System, log);
+        Array.ForEach(events, sender.Send);
+        await sender.DrainAsync().WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
     }
 
     private static EventOptions Read(string yaml) =>
