@@ -207,8 +207,21 @@ internal sealed class WebhookSender : IDisposable
     {
         var body = JsonSerializer.SerializeToNode(entry, EventJson.Default.ClusterEvent)!.AsObject();
         body["cluster"] = _scope;
-        body["text"] = JsonValue.Create($"{_scope}/{entry.Member}: {entry.Message}");
+        body["text"] = JsonValue.Create(CreateText(entry));
         return body.ToJsonString();
+    }
+
+    private string CreateText(ClusterEvent entry)
+    {
+        var about = entry.GapEstimated == true ? "about " : "";
+        string?[] parts =
+        [
+            $"{_scope}/{entry.Member}: {entry.Message}",
+            entry.Initiator is { Operator: null, Address: null } ? null : $"requested by {entry.Initiator}",
+            entry.Reason is null ? null : $"reason: {entry.Reason}",
+            entry.GapMs is { } gap ? FormattableString.Invariant($"no writes for {about}{gap} ms") : null,
+        ];
+        return string.Join("; ", parts.OfType<string>());
     }
 
     private sealed record Endpoint(WebhookOptions Options, HttpClient Client);

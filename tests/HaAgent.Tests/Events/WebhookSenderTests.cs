@@ -74,6 +74,20 @@ public class WebhookSenderTests
         Assert.Empty(log.GetLines(LogLevel.Warning));
     }
 
+    [Fact]
+    public async Task NamesOperatorReasonAndGapInText()
+    {
+        await using var receiver = WebhookReceiver.Start();
+        using var log = new CapturedLog();
+        var plain = EventJournalTests.CreateEvent("1") with { Member = "a", Message = "x" };
+        var requested = plain.WithOrigin(new("alice", "10.0.0.7", "upgrade")) with { GapMs = 211, GapEstimated = true };
+        await SendAsync(receiver, log, plain, requested);
+        Assert.Equal(
+            ["demo/a: x", "demo/a: x; requested by alice from 10.0.0.7; reason: upgrade; no writes for about 211 ms"],
+            receiver.Events.Select(body => (string?)body["text"])
+        );
+    }
+
     [Theory]
     [InlineData("webhooks: 'https://h/hunter2'", "haagent.webhooks")]
     [InlineData("webhooks: ['https://h/hunter2']", "haagent.webhooks.0")]
