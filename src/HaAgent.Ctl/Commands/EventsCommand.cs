@@ -81,7 +81,7 @@ internal sealed partial class EventsCommand : CtlCommand
         var limit = args.GetNumber(Limit) ?? (args.Has(Since) ? int.MaxValue : DefaultLimit);
         if (limit < 0)
         {
-            throw new CtlException("--limit must not be negative.");
+            throw new UsageException(Spec, "--limit must not be negative.");
         }
 
         var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
@@ -196,8 +196,8 @@ internal sealed partial class EventsCommand : CtlCommand
         }
     }
 
-    /// <exception cref="CtlException">The text is neither a period nor a time.</exception>
-    private static DateTimeOffset ParseSince(string? text, TimeProvider clock)
+    /// <exception cref="UsageException">The text is neither a period nor a time.</exception>
+    private DateTimeOffset ParseSince(string? text, TimeProvider clock)
     {
         if (text is null)
         {
@@ -222,7 +222,8 @@ internal sealed partial class EventsCommand : CtlCommand
         }
         catch (CtlException)
         {
-            throw new CtlException(
+            throw new UsageException(
+                Spec,
                 $"--since {PrintableText.Excerpt(text)} is neither a period, such as 15m or 2h, nor a time, such as 2030-01-01T03:00."
             );
         }

@@ -72,13 +72,14 @@ public class EventsCommandTests
     }
 
     [Theory]
-    [InlineData("Error: --since soon is neither", "--since", "soon")]
-    [InlineData("Error: No member of cluster batman has returned a journal")]
-    public async Task Fails(string error, params string[] options)
+    [InlineData(2, "Error: --since soon is neither", "--since", "soon")]
+    [InlineData(2, "Error: --limit must not be negative", "--limit=-1")]
+    [InlineData(1, "Error: No member of cluster batman has returned a journal")]
+    public async Task Fails(int exitCode, string error, params string[] options)
     {
         await using var member = new FakeMemberApi((503, """{"state":"running"}"""));
         var result = await new InProcessCtl(CreateCluster(member)).RunAsync(["events", "batman", .. options]);
-        Assert.Equal(1, result.ExitCode);
+        Assert.Equal(exitCode, result.ExitCode);
         Assert.Contains(error, result.Error, Ordinal);
     }
 
