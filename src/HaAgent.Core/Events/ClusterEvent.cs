@@ -128,6 +128,8 @@ public sealed record EventInitiator
         this switch
         {
             { Rule: not null } => $"rule {Rule}",
+            // The name of a request from the web page ends with the browser's address.
+            { Operator: { } name } when name.EndsWith($", {Address})", StringComparison.Ordinal) => name,
             { Address: not null } => $"{Operator ?? Type} from {Address}",
             _ => Operator ?? Type,
         };

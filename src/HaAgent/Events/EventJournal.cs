@@ -285,7 +285,8 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             Trim();
             if (damagedCount > 0)
             {
-                _loadProblem = $"{file.Location} was corrupt; the number of lines that were skipped is {damagedCount}";
+                var subject = damagedCount == 1 ? "line was" : "lines were";
+                _loadProblem = $"{file.Location} was corrupt; {damagedCount} damaged {subject} skipped";
                 JournalLog.JournalProblem(logger, _loadProblem);
             }
         }

@@ -128,5 +128,11 @@ public class LeaderChangeReportTests
         Assert.Equal([earlier, detailed], EventPage.Merge([new(0, [Draft]), new(0, [detailed, earlier])]));
     }
 
+    [Theory]
+    [InlineData("10.0.0.7", "bob (web page, 10.0.0.7)")]
+    [InlineData("10.0.0.1", "bob (web page, 10.0.0.7) from 10.0.0.1")]
+    public void InitiatorDoesNotRepeatAddress(string address, string expected) =>
+        Assert.Equal(expected, EventInitiator.ForOperator("bob (web page, 10.0.0.7)", address).ToString());
+
     private static Instant At(int milliseconds) => Given.Now + TimeSpan.FromMilliseconds(milliseconds);
 }

@@ -45,7 +45,8 @@ public sealed class EventJournalTests : IDisposable
     {
         await WriteAsync(CreateEvent("1"));
         File.AppendAllBytes(Location, [0, 0xff, (byte)'\n', .. "null\n{}\n{\"id\":\"to"u8]);
-        Assert.Contains("skipped is 4", (await WriteAsync(CreateEvent("2"))).Problem, StringComparison.Ordinal);
+        var problem = (await WriteAsync(CreateEvent("2"))).Problem;
+        Assert.Contains("4 damaged lines were skipped", problem, StringComparison.Ordinal);
         var page = await WriteAsync();
         Assert.Equal(["1", "2"], page.Events.Select(entry => entry.Id));
         Assert.Null(page.Problem);
