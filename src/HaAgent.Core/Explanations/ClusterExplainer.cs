@@ -35,6 +35,15 @@ public static class ClusterExplainer
         };
     }
 
+    /// <summary>Returns the members that cannot be promoted although they are meant to be, and the first cause.</summary>
+    public static IEnumerable<(NodeName Name, FailedCondition Cause)> FindFaultyCandidates(ClusterSurvey survey)
+    {
+        ArgumentNullException.ThrowIfNull(survey);
+        return from forecast in ElectionForecast.AfterLeaderLoss(survey)
+            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(ConditionText.IsNoFailoverTag)
+            select (forecast.Name, forecast.Faults[0]);
+    }
+
     /// <summary>Explains what the members report while the DCS cannot be read. No election is predicted.</summary>
     /// <param name="error">Why the DCS cannot be read, as a sentence.</param>
     /// <param name="reports">The reports of the members whose addresses are known; may be empty.</param>

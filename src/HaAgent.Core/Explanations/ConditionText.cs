@@ -22,6 +22,8 @@ internal static class ConditionText
     public static FailedCondition NoPosition(MemberReport report) =>
         new("R50", "WAL position", $"not reported (state: {report.State})", "a running standby");
 
+    public static bool IsNoFailoverTag(FailedCondition failed) => ToParts(failed) == NoFailoverTag;
+
     public static string FormatBytes(long bytes) =>
         bytes switch
         {

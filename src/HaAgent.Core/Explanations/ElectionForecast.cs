@@ -17,7 +17,11 @@ internal sealed record CandidateForecast(
     MemberVerdict Verdict,
     ImmutableArray<FailedCondition> FailedConditions,
     bool HasAllCommits = false
-);
+)
+{
+    /// <summary>The failed conditions that follow neither from the configuration nor from a better candidate.</summary>
+    public ImmutableArray<FailedCondition> Faults { get; init; } = [];
+}
 
 /// <summary>
 /// Predicts an election by evaluating <see cref="ElectionRules"/> for each member, on the view that the member would
@@ -107,7 +111,7 @@ internal static class ElectionForecast
         if (report.Answer is not { InRecovery: true })
         {
             var condition = report.Answer is null ? ConditionText.NoPosition(report) : ConditionText.NotInRecovery;
-            return new(name, MemberVerdict.Ineligible, [.. local, condition]);
+            return new(name, MemberVerdict.Ineligible, [.. local, condition]) { Faults = [.. local, condition] };
         }
 
         var view = ReconstructedView.Create(survey, name);
@@ -128,8 +132,17 @@ internal static class ElectionForecast
             SyncElection.IsExemptFromLagLimit(view, name)
             && SyncElection.CountMissingVotes(view) <= 0
             && survey.GetReport(survey.Cluster.LeaderName).Knowledge is not { CommitsLocally: true };
-        return new(name, verdict, [.. conditions], hasAllCommits);
+        var faults = reasons
+            .Where(found => !IsExpected(view, found.Reason.Id))
+            .Select(found => ConditionText.Describe(view, found.Rule, found.Reason));
+        return new(name, verdict, [.. conditions], hasAllCommits) { Faults = [.. local.Union(faults)] };
     }
+
+    /// <summary>Returns whether a healthy standby can have this reason to wait.</summary>
+    private static bool IsExpected(NodeView view, ReasonId id) =>
+        IsBetterCandidate(id)
+        || id is ReasonId.NotSynchronous or ReasonId.QuorumNotReached or ReasonId.PeerHasMoreWal
+        || (id == ReasonId.LagTooLarge && view.Settings.Tags.NoStream);
 
     /// <summary>Returns whether the only obstacle is a better candidate, which also withholds its vote.</summary>
     private static bool YieldsOnly(IEnumerable<ReasonId> reasons) =>

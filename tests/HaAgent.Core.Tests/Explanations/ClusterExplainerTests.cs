@@ -136,6 +136,32 @@ public class ClusterExplainerTests
         );
     }
 
+    [Theory]
+    [InlineData(SyncMode.Off)]
+    [InlineData(SyncMode.On)]
+    [InlineData(SyncMode.Quorum)]
+    public void FindsOnlyCandidatesThatAreIneligibleByAFault(SyncMode mode)
+    {
+        var healthy = Healthy(WithMode(Given.Primary(), mode));
+        var lagging = healthy.Behind("b", 2 * Mebibyte);
+        ClusterSurvey[] intended =
+        [
+            healthy,
+            healthy.Behind("b", 100),
+            healthy.Behind("c", 100),
+            healthy.WithTags("b", Tags.None with { FailoverPriority = 2 }),
+            healthy.Behind("b", 100).WithTags("b", Tags.None with { ReplicateFrom = new("c") }),
+            lagging.WithTags("b", Tags.None with { NoFailover = true }),
+            lagging.WithTags("b", Tags.None with { NoStream = true }),
+            Healthy(WithMode(Given.Primary(), mode).InStandbyCluster()).Behind("b", 100),
+        ];
+        Assert.All(intended, survey => Assert.Empty(ClusterExplainer.FindFaultyCandidates(survey)));
+
+        var faulty = healthy.WithKnowledgeOf(Given.Replica("b").WithoutWatchdog());
+        var (name, cause) = Assert.Single(ClusterExplainer.FindFaultyCandidates(faulty));
+        Assert.Equal(("b", "watchdog"), (name.Value, cause.Condition));
+    }
+
     [Fact]
     public void ReportsMembersThatAreDownOrAbsent()
     {

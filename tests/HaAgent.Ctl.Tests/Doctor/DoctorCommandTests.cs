@@ -148,6 +148,41 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsAReplicaThatCannotBePromoted()
+    {
+        _dcs["status"] = """{"optime": 67108960}""";
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"), Position("replica", 60_000_000));
+
+        Assert.Collection(
+            result.Problems,
+            line =>
+                Assert.Matches("^critical failover .: no member .* n0 failed .n1: replication lag: 7108960 ", line),
+            line => Assert.Matches("^warning failover n1: the member cannot be promoted: replication lag", line)
+        );
+    }
+
+    [Fact]
+    public async Task KeepsTheCauseInTheFirstLine_WhenThereIsNoSuccessor()
+    {
+        var stopped = (200, Status("n1").Body.Replace("running", "stopped", Ordinal));
+
+        var result = await RunAsync([stopped, Diagnosis("n0"), (503, """{"state": "stopped"}""")]);
+
+        Assert.Matches("^CRITICAL: failover: .*n1: the state of PostgreSQL is \"stopped\"", result.Out);
+    }
+
+    [Fact]
+    public async Task ReportsAPauseOnlyOnce()
+    {
+        _dcs["config"] = """{"pause": true}""";
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
+
+        Assert.Equal(["warning members *: the cluster is paused, so it does not fail over"], result.Problems);
+    }
+
+    [Fact]
     public async Task ReportsAFaultOfTheEventJournal()
     {
         var diagnosis = Diagnosis("n0", node => node with { JournalFault = "/events cannot be written" });
@@ -231,6 +266,16 @@ public class DoctorCommandTests
             """
         );
 
+    /// <summary>Returns a response to <c>GET /why</c>.</summary>
+    private static (int Code, string Body) Position(string role, long lsn = 67108960) =>
+        (
+            200,
+            $$"""
+            {"state": "running", "role": "{{role}}", "timeline": 1, "replication_state": "streaming",
+             "xlog": {"{{(role == "primary" ? "location" : "received_location")}}": {{lsn}} } }
+            """
+        );
+
     private static (int Code, string Body) Diagnosis(string peer, Func<NodeDiagnosis, NodeDiagnosis>? change = null)
     {
         var login = new LoginResult("user", LoginOutcome.Accepted, null);
@@ -264,8 +309,8 @@ public class DoctorCommandTests
 
     private async Task<CtlRunResult> RunAsync((int Code, string Body)[] responses, params string[] options)
     {
-        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"));
-        await using var replica = new FakeMemberApi(responses);
+        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"), Position("primary"));
+        await using var replica = new FakeMemberApi([.. responses, Position("replica")]);
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
         return await new InProcessCtl(_dcs).RunAsync(["doctor", "batman", .. options]);

@@ -23,6 +23,7 @@ internal static class DoctorChecks
         ("fencing", HostChecks.CheckFencing),
         ("archiving", StorageChecks.CheckArchiving),
         ("slots", StorageChecks.CheckSlots),
+        ("failover", FailoverChecks.CheckFailover),
         ("pending_restart", ParameterChecks.CheckPendingRestart),
         ("parameter_drift", ParameterChecks.CheckDrift),
         ("event_journal", StorageChecks.CheckJournal),

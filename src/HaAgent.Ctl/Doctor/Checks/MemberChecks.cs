@@ -99,7 +99,7 @@ internal static class MemberChecks
 
     private static string DescribeLeader(string leader) => leader.Length == 0 ? "no leader" : $"{leader} as the leader";
 
-    private static Finding CheckMember(MemberEvidence member, ClusterEvidence evidence)
+    public static Finding CheckMember(MemberEvidence member, ClusterEvidence evidence)
     {
         var isLeader = evidence.Cluster?.LeaderName.Value == member.Name;
         if (member.Status is null)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Doctor;
+using HaAgent.Core.Explanations;
 using HaAgent.Core.Formats;
 using HaAgent.Dcs.Contracts;
 
@@ -19,7 +20,11 @@ internal sealed record ClusterEvidence(
     string? ClusterError,
     ImmutableArray<MemberEvidence> Members,
     bool HasLeaderChanged
-);
+)
+{
+    /// <summary>The input of the election forecast; null if the keys could not be read.</summary>
+    public ClusterSurvey? Survey { get; init; }
+}
 
 /// <summary>The responses of one member.</summary>
 /// <param name="Status">The response to <c>GET /patroni</c>; null if there is none.</param>

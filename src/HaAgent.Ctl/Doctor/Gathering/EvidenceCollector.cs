@@ -4,6 +4,7 @@ using HaAgent.Core.Doctor;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -38,9 +39,13 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
         }
 
         var members = cluster is null ? await ExamineWithoutDcsAsync() : await ExamineAsync(cluster.Members);
+        var reports = cluster is null ? null : await WhyCommand.SurveyAsync(context, cluster, cancellationToken);
         var later = cluster is null ? null : (await TryReadAsync(dcs)).Cluster;
         var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
-        return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged);
+        return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
+        {
+            Survey = reports,
+        };
     }
 
     /// <summary>Requests a document from a member.</summary>
