@@ -52,12 +52,20 @@ public static class ClusterExplainer
         ArgumentNullException.ThrowIfNull(reports);
         return new ClusterExplanation
         {
-            Summary = "The DCS is unavailable, so the leader is unknown.",
+            Summary = ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))])
+                ? "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes."
+                : "The DCS is unavailable, so the leader is unknown.",
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Findings = [error, .. reports.Select(ClusterFindings.FindFault).OfType<string>()],
             Members = [.. reports.Select(report => ExplainReport(report, MemberVerdict.Unknown))],
         };
     }
+
+    /// <summary>Returns whether the members' responses show that neither a primary nor a standby leader runs.</summary>
+    /// <param name="members">The role and the state of each known member; null if it did not respond.</param>
+    /// <remarks>A single response shows nothing, because that agent may never have seen the other members.</remarks>
+    public static bool ShowsNoPrimary(ImmutableArray<(string? Role, string? State)> members) =>
+        members.Length > 1 && members.All(member => member is ("replica" or "demoted", _) or (_, "stopped"));
 
     /// <summary>Returns a clause such as <c>b would be promoted</c>.</summary>
     internal static string DescribeSuccessors(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)

@@ -162,6 +162,21 @@ public class ClusterExplainerTests
         Assert.Equal(("b", "watchdog"), (name.Value, cause.Condition));
     }
 
+    [Theory]
+    [InlineData("replica", "running", true)]
+    [InlineData("primary", "stopped", true)]
+    [InlineData("primary", "running", false)]
+    [InlineData("primary", "unknown", false)]
+    [InlineData("standby_leader", "running", false)]
+    [InlineData(null, null, false)]
+    public void SaysThatWritesHaveStopped_WhenTheReportsShowIt(string? role, string? state, bool isSaid)
+    {
+        var replica = Healthy().Reports[1] with { Role = "replica" };
+        var summary = ClusterExplainer.ExplainWithoutDcs("", [replica with { Role = role, State = state }, replica]).Summary;
+        Assert.Equal(isSaid, summary.EndsWith("accepts no writes.", StringComparison.Ordinal));
+        Assert.EndsWith("unknown.", ClusterExplainer.ExplainWithoutDcs("", [replica]).Summary, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void ReportsMembersThatAreDownOrAbsent()
     {

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Checks;
+using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Testing;
@@ -180,6 +181,18 @@ public class DoctorCommandTests
         var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
 
         Assert.Equal(["warning members *: the cluster is paused, so it does not fail over"], result.Problems);
+    }
+
+    [Fact]
+    public void ReportsThatWritesHaveStopped_WhenNoMemberIsPrimaryWithoutTheDcs()
+    {
+        var replica = new MemberEvidence(new() { Name = new("n1") }, JsonNode.Parse(Status("n1").Body)!.AsObject());
+        var evidence = new ClusterEvidence(default, "etcd", _dcs.Survey, null, "down", [replica, replica], false);
+
+        Assert.Equal(
+            "no member runs as primary, so the cluster accepts no writes",
+            MemberChecks.CheckLeader(evidence).First().Message
+        );
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Explanations;
 using HaAgent.Core.Formats;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Members;
@@ -36,6 +37,7 @@ internal static class MemberChecks
 
         if (leader is null)
         {
+            findings.Add(CheckWritesWithoutDcs(evidence));
             var views = evidence.Members.Where(member => member.Diagnosis?.Node.Leader is not null);
             var reason = views.Select(member =>
                 $"; {member.Name} last saw {DescribeLeader(member.Diagnosis!.Node.Leader!)}"
@@ -50,6 +52,14 @@ internal static class MemberChecks
         findings.AddRange(evidence.ForEachMember(member => CheckView(member, leader)));
         return findings.OfType<Finding>();
     }
+
+    private static Finding? CheckWritesWithoutDcs(ClusterEvidence evidence) =>
+        ClusterExplainer.ShowsNoPrimary([.. evidence.Members.Select(member => (member.Role, member.GetText("state")))])
+            ? Finding.Critical(
+                "no member runs as primary, so the cluster accepts no writes",
+                "Restore the DCS. The members then elect a leader."
+            )
+            : null;
 
     private static Finding? CheckLockHolder(ClusterEvidence evidence, string leader)
     {

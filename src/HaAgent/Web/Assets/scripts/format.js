@@ -10,6 +10,7 @@ const ROLE_NAMES = new Map([
   ["sync_standby", "Sync standby"],
   ["quorum_standby", "Quorum standby"],
   ["replica", "Replica"],
+  ["demoted", "Former leader"],
   ["left", "Left the cluster"],
 ]);
 

@@ -11,13 +11,20 @@ const LINKS = new Map([
 ]);
 
 export function topologyPanel({ cluster }) {
-  const [connected, detached] = buildTrees(cluster.members);
+  const [connected, detached] = buildTrees(cluster.members.map((member) => markDemoted(member, cluster)));
   const subtitle = cluster.is_dcs_available ? "Who streams from whom" : "The roles are the last known ones";
   return panel({ id: "topology", title: "Topology", subtitle }, html`
     <div class="topology" tabindex="0" role="group" aria-label="Replication tree">
       ${connected ? html`<ul class="tree"><li>${subtree(connected)}</li></ul>` : nothing}
       ${detached.length > 0 ? detachedTrees(detached) : nothing}
     </div>`);
+}
+
+/** Without the DCS, the last known leader may have been demoted since. Its own response shows that. */
+function markDemoted(member, { why, is_dcs_available: isDcsAvailable }) {
+  const reportedRole = why.members.find(({ name }) => name === member.name)?.role;
+  const isDemoted = !isDcsAvailable && member.role === "leader" && ["replica", "demoted"].includes(reportedRole);
+  return isDemoted ? { ...member, role: "demoted" } : member;
 }
 
 /** Returns the leader's tree, if any, and the trees of the other members. Each member occurs once, even in a cycle. */
@@ -80,6 +87,10 @@ function node(member) {
 function stateBadge(member) {
   if (member.state === null) {
     return badge("critical", member.role === "left" ? "no member key" : "no response");
+  }
+
+  if (member.role === "demoted") {
+    return badge("critical", "accepts no writes");
   }
 
   const isNormal = member.state === "streaming" || (isLeader(member) && member.state === "running");
