@@ -17,14 +17,15 @@ public static class ClusterExplainer
         var outcome = successors.IsEmpty
             ? DescribeNoSuccessor(forecasts)
             : $"{DescribeSuccessors(survey, successors)}. {DescribeLoss(survey, successors)}";
+        var (summary, premise) = DescribeLeader(survey);
         return new ClusterExplanation
         {
-            Summary = leader.IsNone ? "The cluster has no leader." : $"{leader} is the {DescribeLeadership(survey)}.",
-            Forecast = leader.IsNone ? $"In an election now, {outcome}" : $"If {leader} failed now, {outcome}",
+            Summary = summary,
+            Forecast = $"{premise}, {outcome}",
             Findings = [.. ClusterFindings.Find(survey)],
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
-            BytesAtRisk = successors.Max(successor => survey.GetLag(successor.Name)),
+            BytesAtRisk = GetBytesAtRisk(survey, successors),
             AreCommitsProtected = !successors.IsEmpty && successors.All(successor => successor.HasAllCommits),
             Members =
             [
@@ -80,17 +81,43 @@ public static class ClusterExplainer
     /// <summary>Returns a sentence on the WAL that a promotion without a handover would lose.</summary>
     internal static string DescribeLoss(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
     {
-        var bytes = ConditionText.FormatBytes(successors.Max(successor => survey.GetLag(successor.Name)) ?? 0);
+        var atRisk = GetBytesAtRisk(survey, successors);
+        var bytes = ConditionText.FormatBytes(atRisk ?? 0);
         if (survey.Settings.Standby is not null)
         {
-            return $"It lacks {bytes} of WAL, which it would receive from the remote primary.";
+            return atRisk is null
+                ? "It would receive any WAL that it lacks from the remote primary."
+                : $"It lacks {bytes} of WAL, which it would receive from the remote primary.";
         }
 
-        var amount = survey.LeaderPosition.IsKnown ? bytes : $"At least {bytes}";
+        var amount = atRisk switch
+        {
+            null => "An unknown amount",
+            _ when survey.LeaderPosition.IsKnown => bytes,
+            _ => $"At least {bytes}",
+        };
         return successors.All(successor => successor.HasAllCommits)
             ? $"{amount} of WAL would be lost, and no acknowledged commit."
             : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
     }
+
+    /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
+    private static long? GetBytesAtRisk(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    {
+        var bytes = successors.Max(successor => survey.GetLag(successor.Name));
+        return survey.LeaderPosition.IsKnown || bytes > 0 ? bytes : null;
+    }
+
+    private static (string Summary, string Premise) DescribeLeader(ClusterSurvey survey) =>
+        survey.Cluster.LeaderName switch
+        {
+            { IsNone: true } => ("The cluster has no leader.", "In an election now"),
+            var leader when survey.GetReport(leader).Error is not null => (
+                $"{leader} holds the leader lock, but does not respond.",
+                $"When the lease of {leader} expires"
+            ),
+            var leader => ($"{leader} is the {DescribeLeadership(survey)}.", $"If {leader} failed now"),
+        };
 
     private static string DescribeNoSuccessor(ImmutableArray<CandidateForecast> forecasts)
     {

@@ -99,9 +99,15 @@ function figures({ why, members, is_dcs_available: isDcsAvailable }) {
   return [
     figure("leader", "Leader", why.leader ?? absent, timeline ? `timeline ${timeline}` : ""),
     figure("successor", "Next leader", why.successors.join(" or ") || absent, hasSuccessor ? "after a failover" : ""),
-    figure("risk", "WAL at risk", formatBytes(why.bytes_at_risk), hasSuccessor ? protection : ""),
+    figure("risk", "WAL at risk", formatRisk(why), hasSuccessor ? protection : ""),
     figure("streaming", "Streaming", `${streaming.length} of ${standbys.length}`, "standbys"),
   ];
+}
+
+/** Without the leader's position, the figure is a lower bound. */
+function formatRisk({ bytes_at_risk: bytes, leader, members }) {
+  const isLowerBound = bytes > 0 && !members.find(({ name }) => name === leader)?.lsn;
+  return `${isLowerBound ? "≥ " : ""}${formatBytes(bytes)}`;
 }
 
 function figure(id, label, value, detail) {
