@@ -49,7 +49,6 @@ internal static class ConditionText
         var (position, timeline) = (member.Answer?.Position ?? default, member.Answer?.Timeline ?? default);
         var (condition, actual, limit) = obstacle switch
         {
-            TakeoverObstacle.NoPosition when member.Error is { } error => ("REST API", error, NoResponse.Limit),
             TakeoverObstacle.NoPosition => ToParts(NoPosition(member)),
             TakeoverObstacle.NotInRecovery => ToParts(NotInRecovery),
             TakeoverObstacle.WriteFault => ("write probe", member.Problem ?? "failing", "succeeding"),
@@ -64,6 +63,15 @@ internal static class ConditionText
     /// <summary>Describes a member to which the leader would not switch over, because it is asynchronous.</summary>
     public static FailedCondition DescribeAsynchronous(NodeView view) =>
         Describe(view, TakeoverRule, ReasonId.NotSynchronous);
+
+    /// <summary>Describes a member that neither streams nor is on the leader's timeline.</summary>
+    public static FailedCondition DescribeOtherTimeline(NodeView view, Timeline timeline) =>
+        new(
+            TakeoverRule,
+            "replication",
+            timeline.IsKnown ? $"not streaming, and on timeline {timeline}" : "not streaming, and on an unknown timeline",
+            $"streaming, or on the leader's timeline {view.Timeline()}"
+        );
 
     private static (string, string, string) NoFailoverTag =>
         ("nofailover tag", "true", "false, and a failover_priority above 0");
@@ -182,7 +190,7 @@ internal static class ConditionText
     private static (string, string, string) DescribeLag(NodeView view, Lsn position, Lsn published) =>
         (
             "replication lag",
-            FormatBytes(published.AheadOf(position).Value),
+            $"{FormatBytes(published.AheadOf(position).Value)} behind the leader's last published position",
             $"at most {FormatBytes(view.Settings.MaximumLagOnFailover.Value)}, by maximum_lag_on_failover"
         );
 

@@ -159,12 +159,23 @@ public sealed class DryRun
                 .FindTakeoverObstacles(view, name, target: Lsn.Unknown)
                 .Select(obstacle => ConditionText.Describe(view, report, obstacle))
                 .ToList();
+            if (report.Answer is { InRecovery: true, IsStreaming: false } answer && answer.Timeline != view.Timeline())
+            {
+                conditions.Add(ConditionText.DescribeOtherTimeline(view, answer.Timeline));
+            }
+
             if (_key.IsSwitchover && SyncElection.MayLackCommits(view, name))
             {
                 conditions.Add(ConditionText.DescribeAsynchronous(view));
             }
 
             var status = _key.Candidate.IsNone ? DryRunStatus.Warning : DryRunStatus.Failed;
+            if (report.Error is { } error)
+            {
+                Record(status, $"{name} does not respond: {error.TrimEnd('.')}.");
+                continue;
+            }
+
             _checks.AddRange(conditions.Select(condition => new DryRunCheck(status, $"{name}: {condition}")));
             if (conditions.Count == 0)
             {

@@ -28,7 +28,8 @@ internal static class DryRunSteps
             }
 
             yield return $"{leader} shuts PostgreSQL down cleanly, which disconnects its clients.";
-            yield return $"{leader} waits until {successor} has all WAL, and starts as primary again after a timeout.";
+            yield return $"{leader} waits until {successor} has all WAL. "
+                + $"Only if that times out, {leader} starts as primary again.";
         }
 
         if (leaderRouting is { HasFloatingIp: true })

@@ -30,7 +30,7 @@ public class DryRunTests
                 "a runs a checkpoint while it still accepts writes.",
                 "a pauses PgBouncer, and waits a limited time for the open transactions.",
                 "a shuts PostgreSQL down cleanly, which disconnects its clients.",
-                "a waits until b has all WAL, and starts as primary again after a timeout.",
+                "a waits until b has all WAL. Only if that times out, a starts as primary again.",
                 "a removes the floating IP address.",
                 "a releases the leader lock.",
                 "b acquires the leader lock and is promoted to a new timeline.",
@@ -66,7 +66,7 @@ public class DryRunTests
         var result = DryRun.Evaluate(Healthy().Down("b"), Switchover(""));
         Assert.Equal(["c"], result.Successors);
         Assert.StartsWith(
-            "b: REST API",
+            "b does not respond: Connection refused.",
             result.Checks.Single(check => check.Status == DryRunStatus.Warning).Text,
             StringComparison.Ordinal
         );
@@ -77,6 +77,13 @@ public class DryRunTests
     {
         AssertFails(Healthy().Behind("b", 2 << 20), Switchover("b"), "b: replication lag: 2097152 bytes");
         AssertFails(Healthy().Behind("b", 2 << 20), Failover("b"), "no healthy members found");
+        AssertFails(
+            Healthy()
+                .WithAnswer("a", answer => answer with { Timeline = new(2) })
+                .WithAnswer("b", answer => answer with { IsStreaming = false }),
+            Switchover("b"),
+            "b: replication: not streaming, and on timeline 1; required: streaming, or on the leader's timeline 2"
+        );
         AssertFails(Healthy().Down("b"), Switchover("b"), "no good candidates");
         AssertFails(Healthy().WithTags("b", Tags.None with { NoFailover = true }), Failover("b"), "nofailover");
         AssertFails(
