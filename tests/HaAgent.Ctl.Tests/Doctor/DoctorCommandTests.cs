@@ -196,6 +196,21 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task NamesDeniedAccessBeforeWarnings()
+    {
+        _dcs["status"] = """{"retain_slots": ["gone"]}""";
+        _dcs["config"] = """{"pause": true}""";
+
+        var result = await RunAsync([Status("n1"), (401, "no")]);
+
+        Assert.StartsWith(
+            "WARNING: most checks [n1]: not checked: access is denied (no) (2 warnings, ",
+            result.Out,
+            Ordinal
+        );
+    }
+
+    [Fact]
     public async Task ReportsAFaultOfTheEventJournal()
     {
         var diagnosis = Diagnosis("n0", node => node with { JournalFault = "/events cannot be written" });

@@ -15,6 +15,8 @@ namespace HaAgent.Ctl.Doctor.Gathering;
 /// <summary>Queries the DCS and all members in parallel. A failure becomes a part of the evidence.</summary>
 internal sealed class EvidenceCollector(CtlContext context, string scope, CancellationToken cancellationToken)
 {
+    public const string AccessDenied = "access is denied";
+
     private const string AddressAdvice = "Check the member's host and agent, and the network from this host.";
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
@@ -60,7 +62,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
                 MemberApiResult.Responded(200, var body) => (body, ""),
                 MemberApiResult.Responded(401 or 403, var body) => (
                     null,
-                    $"access is denied ({PrintableText.Excerpt(body)})"
+                    $"{AccessDenied} ({PrintableText.Excerpt(body)})"
                 ),
                 MemberApiResult.Responded(501, _) => (null, "this version of the agent does not support the request"),
                 MemberApiResult.Responded(var code, var body) => (
@@ -149,7 +151,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
         {
             const string Advice =
                 "Run haagentctl with the REST API's credentials, from a host that restapi.allowlist admits.";
-            var isDenied = error.StartsWith("access is denied", StringComparison.Ordinal);
+            var isDenied = error.StartsWith(AccessDenied, StringComparison.Ordinal);
             return evidence with
             {
                 Gap = (error, isDenied ? Advice : "See the member's log, and run haagentctl doctor again."),

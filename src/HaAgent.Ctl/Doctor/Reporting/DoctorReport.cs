@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Doctor.Checks;
+using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Doctor.Reporting;
@@ -48,8 +49,8 @@ internal sealed record DoctorReport(string? Cluster, ImmutableArray<Finding> Fin
     public string ToText(bool useColor)
     {
         var merged = Merge();
-        var counts = merged.CountBy(finding => finding.Status).Select(count => $"{count.Value} {GetName(count.Key)}");
-        var headline = merged is [{ Status: not CheckStatus.Ok } worst, ..] ? Describe(worst) : $"cluster {Cluster}";
+        var counts = merged.CountBy(finding => finding.Status).Select(count => FormatCount(count.Key, count.Value));
+        var headline = FindHeadline(merged) is { } first ? Describe(first) : $"cluster {Cluster}";
         var skipped = Skipped.Length == 0 ? "" : $"; skipped: {string.Join(", ", Skipped)}";
 
         // Nagios takes the text after a vertical bar for performance data.
@@ -62,6 +63,20 @@ internal sealed record DoctorReport(string? Cluster, ImmutableArray<Finding> Fin
                 )
             );
     }
+
+    /// <summary>Denied access precedes a warning, because it prevents most checks.</summary>
+    private static Finding? FindHeadline(List<Finding> merged)
+    {
+        var worst = merged.Find(finding => finding.Status != CheckStatus.Ok);
+        var denied = merged.Find(finding =>
+            finding.Status == CheckStatus.Unknown
+            && finding.Message.Contains(EvidenceCollector.AccessDenied, StringComparison.Ordinal)
+        );
+        return denied is null || worst?.Status == CheckStatus.Critical ? worst : denied with { Check = "most checks" };
+    }
+
+    private static string FormatCount(CheckStatus status, int count) =>
+        $"{count} {GetName(status)}{(status == CheckStatus.Warning && count > 1 ? "s" : "")}";
 
     private static string Describe(Finding finding) =>
         $"{finding.Check}{(finding.Member is null ? "" : $" [{finding.Member}]")}: {finding.Message}";
