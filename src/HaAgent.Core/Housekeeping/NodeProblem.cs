@@ -142,8 +142,8 @@ internal static class NodeProblem
             && view.Sql() is not { IsStreaming: true }
         )
         {
-            return $"no WAL has arrived after {stall.Position}; see the PostgreSQL log. "
-                + "If that WAL was removed, run haagentctl reinit";
+            return $"no WAL has arrived after {stall.Position}; run haagentctl doctor, and see the PostgreSQL log. "
+                + "Run haagentctl reinit only if the log says that this WAL was removed";
         }
 
         if (FrozenWalSenders.FindWithStalePriority(view) is { } frozen)
