@@ -24,8 +24,9 @@ export function formatBytes(bytes) {
   return `${Number(value.toFixed(value < 100 ? 1 : 0))} ${SIZE_UNITS[exponent]}`;
 }
 
+/** Returns a duration such as "1,250 ms", or from 10 seconds on, such as "59.1 s". */
 export function formatMilliseconds(milliseconds) {
-  return `${milliseconds.toLocaleString("en-US")} ms`;
+  return milliseconds < 10000 ? `${milliseconds.toLocaleString("en-US")} ms` : `${(milliseconds / 1000).toFixed(1)} s`;
 }
 
 /** Returns a rounded duration such as "42 s" or "3 h". */

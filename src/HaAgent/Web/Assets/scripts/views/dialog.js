@@ -98,7 +98,7 @@ function confirmationFields(needsPassword, isAllowed) {
     <label>Password <input name="password" type="password" autocomplete="current-password" required></label>`;
   return html`
     <div class="fields" ?hidden=${!isAllowed}>
-      <label class="wide">Reason, for the event journal (optional) <input name="reason" maxlength="200"></label>
+      <label class="wide">Reason, for the event journal (optional) <input name="reason" maxlength="500"></label>
       ${needsPassword ? credentials : nothing}
     </div>`;
 }

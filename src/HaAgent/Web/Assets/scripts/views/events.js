@@ -54,7 +54,7 @@ function entry(event) {
         <p>
           <strong>${formatIdentifier(event.kind)}</strong>
           <span class="chip small">${event.member}</span>
-          <span class="muted small">by ${describeInitiator(event.initiator)}</span>
+          <span class="muted small">${describeInitiator(event.initiator)}</span>
         </p>
         <p>${event.message}</p>
         ${event.reason ? html`<p class="muted">Reason: ${event.reason}</p>` : nothing}

@@ -21,7 +21,7 @@ export function lastLeaderChangePanel({ cluster, journal }) {
   }
 
   const age = formatAge(Date.parse(cluster.time) - Date.parse(change.time));
-  const subtitle = `${formatTime(change.time)}, ${age} ago, by ${describeInitiator(change.initiator)}`;
+  const subtitle = `${formatTime(change.time)}, ${age} ago, ${describeInitiator(change.initiator)}`;
   return panel({ ...heading, subtitle }, html`
     <div class="change-summary">
       <p class="handover">
@@ -36,11 +36,15 @@ export function lastLeaderChangePanel({ cluster, journal }) {
 
 export function describeInitiator({ type, rule, operator, address }) {
   if (rule) {
-    return `rule ${rule}`;
+    return `by rule ${rule}`;
   }
 
-  const name = operator ?? { agent: "the agent", external: "another program" }[type] ?? type;
-  return address ? `${name} from ${address}` : name;
+  if (type === "agent") {
+    return "observed by the agent";
+  }
+
+  const name = operator ?? (type === "external" ? "another program" : type);
+  return address ? `by ${name} from ${address}` : `by ${name}`;
 }
 
 export function phaseChart(phases) {
