@@ -31,6 +31,17 @@ public class NodeProblemTests
         Assert.Null(NodeProblem.Describe(Given.EmptyDirectory()));
     }
 
+    [Fact]
+    public void AdvisesDoctorBeforeReinit_WhenNoWalArrives()
+    {
+        NodeView view = Given.Replica().Running(inRecovery: true, position: 0x4000000);
+        var sql = view.Sql()! with { ReplicationState = ReplicationState.None };
+        view = view with { Postgres = view.Postgres with { Sql = sql } };
+        view = view with { State = view.State.Apply(new Observed(view)), At = view.At + view.Settings.Ttl };
+
+        Assert.Matches("^no WAL has arrived .*haagentctl doctor.*reinit only if", NodeProblem.Describe(view));
+    }
+
     [Theory]
     [InlineData(29, 1, false)]
     [InlineData(30, 1, true)]
