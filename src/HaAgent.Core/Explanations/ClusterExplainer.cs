@@ -36,7 +36,7 @@ public static class ClusterExplainer
         };
     }
 
-    /// <summary>Returns the members that cannot be promoted although they are meant to be, and the first cause.</summary>
+    /// <summary>Returns the intended candidates that cannot be promoted, each with the first cause.</summary>
     public static IEnumerable<(NodeName Name, FailedCondition Cause)> FindFaultyCandidates(ClusterSurvey survey)
     {
         ArgumentNullException.ThrowIfNull(survey);

@@ -69,7 +69,9 @@ internal static class ConditionText
         new(
             TakeoverRule,
             "replication",
-            timeline.IsKnown ? $"not streaming, and on timeline {timeline}" : "not streaming, and on an unknown timeline",
+            timeline.IsKnown
+                ? $"not streaming, and on timeline {timeline}"
+                : "not streaming, and on an unknown timeline",
             $"streaming, or on the leader's timeline {view.Timeline()}"
         );
 

@@ -172,9 +172,15 @@ public class ClusterExplainerTests
     public void SaysThatWritesHaveStopped_WhenTheReportsShowIt(string? role, string? state, bool isSaid)
     {
         var replica = Healthy().Reports[1] with { Role = "replica" };
-        var summary = ClusterExplainer.ExplainWithoutDcs("", [replica with { Role = role, State = state }, replica]).Summary;
+        var summary = ClusterExplainer
+            .ExplainWithoutDcs("", [replica with { Role = role, State = state }, replica])
+            .Summary;
         Assert.Equal(isSaid, summary.EndsWith("accepts no writes.", StringComparison.Ordinal));
-        Assert.EndsWith("unknown.", ClusterExplainer.ExplainWithoutDcs("", [replica]).Summary, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "unknown.",
+            ClusterExplainer.ExplainWithoutDcs("", [replica]).Summary,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

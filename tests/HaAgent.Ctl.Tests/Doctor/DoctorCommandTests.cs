@@ -157,8 +157,7 @@ public class DoctorCommandTests
 
         Assert.Collection(
             result.Problems,
-            line =>
-                Assert.Matches("^critical failover .: no member .* n0 failed .n1: replication lag: 7108960 ", line),
+            line => Assert.Matches("^critical failover .: no member .* n0 failed .n1: replication lag: 7108960 ", line),
             line => Assert.Matches("^warning failover n1: the member cannot be promoted: replication lag", line)
         );
     }
