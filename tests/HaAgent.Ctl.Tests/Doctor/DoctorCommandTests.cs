@@ -340,6 +340,10 @@ public class DoctorCommandTests
         await using var replica = new FakeMemberApi([.. responses, Position("replica")]);
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
-        return await new InProcessCtl(_dcs).RunAsync(["doctor", "batman", .. options]);
+
+        // The bundle test has an unreachable member, and must not wait for the lengthened timers.
+        TimeProvider clock = options.Contains("-o") ? new FastPollingClock() : new NoTimeoutClock();
+        var ctl = new InProcessCtl(_dcs) { Clock = clock };
+        return await ctl.RunAsync(["doctor", "batman", .. options]);
     }
 }
