@@ -17,14 +17,15 @@ public static class ClusterExplainer
         var outcome = successors.IsEmpty
             ? DescribeNoSuccessor(forecasts)
             : $"{DescribeSuccessors(survey, successors)}. {DescribeLoss(survey, successors)}";
+        var (summary, premise) = DescribeLeader(survey);
         return new ClusterExplanation
         {
-            Summary = leader.IsNone ? "The cluster has no leader." : $"{leader} is the {DescribeLeadership(survey)}.",
-            Forecast = leader.IsNone ? $"In an election now, {outcome}" : $"If {leader} failed now, {outcome}",
+            Summary = summary,
+            Forecast = $"{premise}, {outcome}",
             Findings = [.. ClusterFindings.Find(survey)],
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
-            BytesAtRisk = successors.Max(successor => survey.GetLag(successor.Name)),
+            BytesAtRisk = GetBytesAtRisk(survey, successors),
             AreCommitsProtected = !successors.IsEmpty && successors.All(successor => successor.HasAllCommits),
             Members =
             [
@@ -35,6 +36,15 @@ public static class ClusterExplainer
         };
     }
 
+    /// <summary>Returns the intended candidates that cannot be promoted, each with the first cause.</summary>
+    public static IEnumerable<(NodeName Name, FailedCondition Cause)> FindFaultyCandidates(ClusterSurvey survey)
+    {
+        ArgumentNullException.ThrowIfNull(survey);
+        return from forecast in ElectionForecast.AfterLeaderLoss(survey)
+            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(ConditionText.IsNoFailoverTag)
+            select (forecast.Name, forecast.Faults[0]);
+    }
+
     /// <summary>Explains what the members report while the DCS cannot be read. No election is predicted.</summary>
     /// <param name="error">Why the DCS cannot be read, as a sentence.</param>
     /// <param name="reports">The reports of the members whose addresses are known; may be empty.</param>
@@ -43,12 +53,20 @@ public static class ClusterExplainer
         ArgumentNullException.ThrowIfNull(reports);
         return new ClusterExplanation
         {
-            Summary = "The DCS is unavailable, so the leader is unknown.",
+            Summary = ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))])
+                ? "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes."
+                : "The DCS is unavailable, so the leader is unknown.",
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Findings = [error, .. reports.Select(ClusterFindings.FindFault).OfType<string>()],
             Members = [.. reports.Select(report => ExplainReport(report, MemberVerdict.Unknown))],
         };
     }
+
+    /// <summary>Returns whether the members' responses show that neither a primary nor a standby leader runs.</summary>
+    /// <param name="members">The role and the state of each known member; null if it did not respond.</param>
+    /// <remarks>A single response shows nothing, because that agent may never have seen the other members.</remarks>
+    public static bool ShowsNoPrimary(ImmutableArray<(string? Role, string? State)> members) =>
+        members.Length > 1 && members.All(member => member is ("replica" or "demoted", _) or (_, "stopped"));
 
     /// <summary>Returns a clause such as <c>b would be promoted</c>.</summary>
     internal static string DescribeSuccessors(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
@@ -63,17 +81,43 @@ public static class ClusterExplainer
     /// <summary>Returns a sentence on the WAL that a promotion without a handover would lose.</summary>
     internal static string DescribeLoss(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
     {
-        var bytes = ConditionText.FormatBytes(successors.Max(successor => survey.GetLag(successor.Name)) ?? 0);
+        var atRisk = GetBytesAtRisk(survey, successors);
+        var bytes = ConditionText.FormatBytes(atRisk ?? 0);
         if (survey.Settings.Standby is not null)
         {
-            return $"It lacks {bytes} of WAL, which it would receive from the remote primary.";
+            return atRisk is null
+                ? "It would receive any WAL that it lacks from the remote primary."
+                : $"It lacks {bytes} of WAL, which it would receive from the remote primary.";
         }
 
-        var amount = survey.LeaderPosition.IsKnown ? bytes : $"At least {bytes}";
+        var amount = atRisk switch
+        {
+            null => "An unknown amount",
+            _ when survey.LeaderPosition.IsKnown => bytes,
+            _ => $"At least {bytes}",
+        };
         return successors.All(successor => successor.HasAllCommits)
             ? $"{amount} of WAL would be lost, and no acknowledged commit."
             : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
     }
+
+    /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
+    private static long? GetBytesAtRisk(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    {
+        var bytes = successors.Max(successor => survey.GetLag(successor.Name));
+        return survey.LeaderPosition.IsKnown || bytes > 0 ? bytes : null;
+    }
+
+    private static (string Summary, string Premise) DescribeLeader(ClusterSurvey survey) =>
+        survey.Cluster.LeaderName switch
+        {
+            { IsNone: true } => ("The cluster has no leader.", "In an election now"),
+            var leader when survey.GetReport(leader).Error is not null => (
+                $"{leader} holds the leader lock, but does not respond.",
+                $"When the lease of {leader} expires"
+            ),
+            var leader => ($"{leader} is the {DescribeLeadership(survey)}.", $"If {leader} failed now"),
+        };
 
     private static string DescribeNoSuccessor(ImmutableArray<CandidateForecast> forecasts)
     {

@@ -43,7 +43,7 @@ public class ClusterExplainerTests
             [
                 "nofailover tag: true; required: false, and a failover_priority above 0 [R50]",
                 "synchronous standby: no (/sync lists b); required: listed in /sync (synchronous_mode) [R64]",
-                "replication lag: 2097152 bytes (2 MB); required: at most 1048576 bytes (1 MB), by maximum_lag_on_failover [R64]",
+                "replication lag: 2097152 bytes (2 MB) behind the leader's last published position; required: at most 1048576 bytes (1 MB), by maximum_lag_on_failover [R64]",
                 "timeline: 1; required: at least 2, by check_timeline [R64]",
                 "WAL position: 0/4E00000, 2097152 bytes (2 MB) behind b; required: at least 0/5000000 [R80]",
             ],
@@ -134,6 +134,64 @@ public class ClusterExplainerTests
                 .Explain(Healthy(Given.Primary().WithSyncStandbys(1, "b", "c")).Down("c").WithoutLeader())
                 .Forecast
         );
+    }
+
+    [Theory]
+    [InlineData(SyncMode.Off)]
+    [InlineData(SyncMode.On)]
+    [InlineData(SyncMode.Quorum)]
+    public void FindsOnlyCandidatesThatAreIneligibleByAFault(SyncMode mode)
+    {
+        var healthy = Healthy(WithMode(Given.Primary(), mode));
+        var lagging = healthy.Behind("b", 2 * Mebibyte);
+        ClusterSurvey[] intended =
+        [
+            healthy,
+            healthy.Behind("b", 100),
+            healthy.Behind("c", 100),
+            healthy.WithTags("b", Tags.None with { FailoverPriority = 2 }),
+            healthy.Behind("b", 100).WithTags("b", Tags.None with { ReplicateFrom = new("c") }),
+            lagging.WithTags("b", Tags.None with { NoFailover = true }),
+            lagging.WithTags("b", Tags.None with { NoStream = true }),
+            Healthy(WithMode(Given.Primary(), mode).InStandbyCluster()).Behind("b", 100),
+        ];
+        Assert.All(intended, survey => Assert.Empty(ClusterExplainer.FindFaultyCandidates(survey)));
+
+        var faulty = healthy.WithKnowledgeOf(Given.Replica("b").WithoutWatchdog());
+        var (name, cause) = Assert.Single(ClusterExplainer.FindFaultyCandidates(faulty));
+        Assert.Equal(("b", "watchdog"), (name.Value, cause.Condition));
+    }
+
+    [Theory]
+    [InlineData("replica", "running", true)]
+    [InlineData("primary", "stopped", true)]
+    [InlineData("primary", "running", false)]
+    [InlineData("primary", "unknown", false)]
+    [InlineData("standby_leader", "running", false)]
+    [InlineData(null, null, false)]
+    public void SaysThatWritesHaveStopped_WhenTheReportsShowIt(string? role, string? state, bool isSaid)
+    {
+        var replica = Healthy().Reports[1] with { Role = "replica" };
+        var summary = ClusterExplainer
+            .ExplainWithoutDcs("", [replica with { Role = role, State = state }, replica])
+            .Summary;
+        Assert.Equal(isSaid, summary.EndsWith("accepts no writes.", StringComparison.Ordinal));
+        Assert.EndsWith(
+            "unknown.",
+            ClusterExplainer.ExplainWithoutDcs("", [replica]).Summary,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void DoesNotClaimZeroLoss_WhenLeaderDoesNotRespond()
+    {
+        var survey = Healthy().Down("a").Behind("c", 200);
+        var explanation = ClusterExplainer.Explain(survey);
+        Assert.Equal("a holds the leader lock, but does not respond.", explanation.Summary);
+        Assert.Matches("^When the lease of a expires, b would be promoted. An unknown amount", explanation.Forecast);
+        Assert.Null(explanation.BytesAtRisk);
+        Assert.Matches("At least 100 bytes", ClusterExplainer.Explain(survey.Behind("b", 100)).Forecast);
     }
 
     [Fact]

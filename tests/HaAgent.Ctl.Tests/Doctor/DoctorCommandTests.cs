@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Checks;
+using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Testing;
@@ -148,6 +149,67 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsAReplicaThatCannotBePromoted()
+    {
+        _dcs["status"] = """{"optime": 67108960}""";
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"), Position("replica", 60_000_000));
+
+        Assert.Collection(
+            result.Problems,
+            line => Assert.Matches("^critical failover .: no member .* n0 failed .n1: replication lag: 7108960 ", line),
+            line => Assert.Matches("^warning failover n1: the member cannot be promoted: replication lag", line)
+        );
+    }
+
+    [Fact]
+    public async Task KeepsTheCauseInTheFirstLine_WhenThereIsNoSuccessor()
+    {
+        var stopped = (200, Status("n1").Body.Replace("running", "stopped", Ordinal));
+
+        var result = await RunAsync([stopped, Diagnosis("n0"), (503, """{"state": "stopped"}""")]);
+
+        Assert.Matches("^CRITICAL: failover: .*n1: the state of PostgreSQL is \"stopped\"", result.Out);
+    }
+
+    [Fact]
+    public async Task ReportsAPauseOnlyOnce()
+    {
+        _dcs["config"] = """{"pause": true}""";
+
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
+
+        Assert.Equal(["warning members *: the cluster is paused, so it does not fail over"], result.Problems);
+    }
+
+    [Fact]
+    public void ReportsThatWritesHaveStopped_WhenNoMemberIsPrimaryWithoutTheDcs()
+    {
+        var replica = new MemberEvidence(new() { Name = new("n1") }, JsonNode.Parse(Status("n1").Body)!.AsObject());
+        var evidence = new ClusterEvidence(default, "etcd", _dcs.Survey, null, "down", [replica, replica], false);
+
+        Assert.Equal(
+            "no member runs as primary, so the cluster accepts no writes",
+            MemberChecks.CheckLeader(evidence).First().Message
+        );
+    }
+
+    [Fact]
+    public async Task NamesDeniedAccessBeforeWarnings()
+    {
+        _dcs["status"] = """{"retain_slots": ["gone"]}""";
+        _dcs["config"] = """{"pause": true}""";
+
+        var result = await RunAsync([Status("n1"), (401, "no")]);
+
+        Assert.StartsWith(
+            "WARNING: most checks [n1]: not checked: access is denied (no) (2 warnings, ",
+            result.Out,
+            Ordinal
+        );
+    }
+
+    [Fact]
     public async Task ReportsAFaultOfTheEventJournal()
     {
         var diagnosis = Diagnosis("n0", node => node with { JournalFault = "/events cannot be written" });
@@ -264,6 +326,16 @@ public class DoctorCommandTests
             """
         );
 
+    /// <summary>Returns a response to <c>GET /why</c>.</summary>
+    private static (int Code, string Body) Position(string role, long lsn = 67108960) =>
+        (
+            200,
+            $$"""
+            {"state": "running", "role": "{{role}}", "timeline": 1, "replication_state": "streaming",
+             "xlog": {"{{(role == "primary" ? "location" : "received_location")}}": {{lsn}} } }
+            """
+        );
+
     private static (int Code, string Body) Diagnosis(string peer, Func<NodeDiagnosis, NodeDiagnosis>? change = null)
     {
         var login = new LoginResult("user", LoginOutcome.Accepted, null);
@@ -298,10 +370,14 @@ public class DoctorCommandTests
 
     private async Task<CtlRunResult> RunAsync((int Code, string Body)[] responses, params string[] options)
     {
-        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"));
-        await using var replica = new FakeMemberApi(responses);
+        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"), Position("primary"));
+        await using var replica = new FakeMemberApi([.. responses, Position("replica")]);
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
-        return await new InProcessCtl(_dcs).RunAsync(["doctor", "batman", .. options]);
+
+        // The bundle test has an unreachable member, and must not wait for the lengthened timers.
+        TimeProvider clock = options.Contains("-o") ? new FastPollingClock() : new NoTimeoutClock();
+        var ctl = new InProcessCtl(_dcs) { Clock = clock };
+        return await ctl.RunAsync(["doctor", "batman", .. options]);
     }
 }

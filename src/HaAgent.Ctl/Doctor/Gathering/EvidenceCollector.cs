@@ -4,6 +4,7 @@ using HaAgent.Core.Doctor;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -14,6 +15,8 @@ namespace HaAgent.Ctl.Doctor.Gathering;
 /// <summary>Queries the DCS and all members in parallel. A failure becomes a part of the evidence.</summary>
 internal sealed class EvidenceCollector(CtlContext context, string scope, CancellationToken cancellationToken)
 {
+    public const string AccessDenied = "access is denied";
+
     private const string AddressAdvice = "Check the member's host and agent, and the network from this host.";
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
@@ -38,9 +41,13 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
         }
 
         var members = cluster is null ? await ExamineWithoutDcsAsync() : await ExamineAsync(cluster.Members);
+        var reports = cluster is null ? null : await WhyCommand.SurveyAsync(context, cluster, cancellationToken);
         var later = cluster is null ? null : (await TryReadAsync(dcs)).Cluster;
         var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
-        return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged);
+        return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
+        {
+            Survey = reports,
+        };
     }
 
     /// <summary>Requests a document from a member.</summary>
@@ -55,7 +62,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
                 MemberApiResult.Responded(200, var body) => (body, ""),
                 MemberApiResult.Responded(401 or 403, var body) => (
                     null,
-                    $"access is denied ({PrintableText.Excerpt(body)})"
+                    $"{AccessDenied} ({PrintableText.Excerpt(body)})"
                 ),
                 MemberApiResult.Responded(501, _) => (null, "this version of the agent does not support the request"),
                 MemberApiResult.Responded(var code, var body) => (
@@ -144,7 +151,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
         {
             const string Advice =
                 "Run haagentctl with the REST API's credentials, from a host that restapi.allowlist admits.";
-            var isDenied = error.StartsWith("access is denied", StringComparison.Ordinal);
+            var isDenied = error.StartsWith(AccessDenied, StringComparison.Ordinal);
             return evidence with
             {
                 Gap = (error, isDenied ? Advice : "See the member's log, and run haagentctl doctor again."),
