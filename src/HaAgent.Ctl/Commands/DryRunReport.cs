@@ -3,6 +3,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
@@ -31,7 +32,7 @@ internal static class DryRunReport
         var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
         await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var result = DryRun.Evaluate(await WhyCommand.SurveyAsync(context, cluster, cancellationToken), request);
+        var result = DryRun.Evaluate(await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken), request);
         context.Terminal.Out.Write(new ExplanationText(context.UseColor).Render(result));
         if (!result.WouldSucceed)
         {

@@ -4,7 +4,6 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Explanations;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -77,7 +76,9 @@ internal sealed class WhyCommand : CtlCommand
             );
         }
 
-        var explanation = ClusterExplainer.Explain(await SurveyAsync(context, cluster, cancellationToken));
+        var explanation = ClusterExplainer.Explain(
+            await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken)
+        );
         Print(
             args,
             context,
@@ -85,23 +86,6 @@ internal sealed class WhyCommand : CtlCommand
             {
                 Members = explanation.Members.RemoveAll(shown => member is not null && shown.Name != member),
             }
-        );
-    }
-
-    /// <summary>Polls the members of a cluster.</summary>
-    public static Task<ClusterSurvey> SurveyAsync(
-        CtlContext context,
-        ClusterState cluster,
-        CancellationToken cancellationToken
-    )
-    {
-        var (config, api) = (ClusterConfig.From(cluster), context.Api);
-        var settings = (config.Settings ?? HaSettings.Default) with { Pause = config.IsPaused };
-        return ClusterSurvey.CollectAsync(
-            cluster,
-            settings,
-            member => MemberSurvey.FetchAsync(api, member, cancellationToken),
-            context.Clock
         );
     }
 

@@ -4,10 +4,10 @@ using HaAgent.Core.Doctor;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Doctor.Gathering;
@@ -41,7 +41,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
         }
 
         var members = cluster is null ? await ExamineWithoutDcsAsync() : await ExamineAsync(cluster.Members);
-        var reports = cluster is null ? null : await WhyCommand.SurveyAsync(context, cluster, cancellationToken);
+        var reports = cluster is null ? null : await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken);
         var later = cluster is null ? null : (await TryReadAsync(dcs)).Cluster;
         var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
         return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
