@@ -86,9 +86,11 @@ public sealed class ServiceRegistrarTests
         await WaitForDnsAsync(server, "replica", PortOfA);
         Assert.Empty(await server.ResolvePortsAsync("primary.my-db.service.consul"));
 
-        // The agent leaves the datacenter, and restarts with a check that is critical until it has run. The last
-        // registration must be complete by then, because Consul puts a leaving node back for up to a minute otherwise.
+        // The agent leaves the datacenter, and restarts with a check that is critical until it has run. Any
+        // synchronization during the leave would put the node back for up to a minute. Besides the one for our last
+        // registration, Consul runs one at a random time in the first 3 s after it starts, which no API shows.
         await WaitForTagOverrideAsync(consul);
+        await Task.Delay(TimeSpan.FromSeconds(4), TestToken);
         await local.StopAsync();
         await WaitForDnsAsync(server, "replica");
         local.Start();
