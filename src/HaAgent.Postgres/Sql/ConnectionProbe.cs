@@ -119,7 +119,7 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
         }
     }
 
-    /// <summary>Reuses the data source, because creating one takes a fifth of an idle agent's CPU time.</summary>
+    /// <summary>Reuses the data source, because a new one rebuilds Npgsql's type mappings in each round.</summary>
     private NpgsqlDataSource GetDataSource(PostmasterPidFile? pidFile)
     {
         var inputs = (pidFile, connections.Configuration);
