@@ -32,13 +32,8 @@ internal static class ElectionSummary
             _ => "reported no LSN",
         };
 
-    private static string DescribeLsn(NodeView view, NodeName name, Lsn position)
-    {
-        var isLagLimited = view.Settings.Standby is null && !SyncElection.IsExemptFromLagLimit(view, name);
-        var exceedsLimit =
-            isLagLimited
-            && view.Cluster?.Status.Optime is { IsKnown: true } optime
-            && optime.AheadOf(position) > view.Settings.MaximumLagOnFailover;
-        return exceedsLimit ? $"was at {position}, and exceeded maximum_lag_on_failover" : $"was at {position}";
-    }
+    private static string DescribeLsn(NodeView view, NodeName name, Lsn position) =>
+        Eligibility.ExceedsLagLimit(view, name, position)
+            ? $"was at {position}, and exceeded maximum_lag_on_failover"
+            : $"was at {position}";
 }

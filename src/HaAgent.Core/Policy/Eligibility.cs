@@ -94,17 +94,13 @@ internal static class Eligibility
             yield return ReasonId.NotSynchronous;
         }
 
-        // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
-        // its position.
         var cluster = view.Cluster!;
-        var isLagLimited = view.Settings.Standby is null && !SyncElection.IsExemptFromLagLimit(view, view.Self);
-        var optime = isLagLimited ? cluster.Status.Optime : Lsn.Unknown;
-        if (optime.IsKnown && optime.AheadOf(view.Position()) > view.Settings.MaximumLagOnFailover)
+        if (ExceedsLagLimit(view, view.Self, view.Position()))
         {
             var facts = new Facts
             {
                 LocalLsn = view.Position(),
-                OtherLsn = optime,
+                OtherLsn = cluster.Status.Optime,
                 MaximumLag = view.Settings.MaximumLagOnFailover,
             };
             yield return new Reason(ReasonId.LagTooLarge, facts);
@@ -115,6 +111,17 @@ internal static class Eligibility
             var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = cluster.ClusterTimeline };
             yield return new Reason(ReasonId.TimelineBehind, facts);
         }
+    }
+
+    /// <summary>Returns whether <c>maximum_lag_on_failover</c> excludes a member that is at the given LSN.</summary>
+    public static bool ExceedsLagLimit(NodeView view, NodeName name, Lsn position)
+    {
+        // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
+        // its position.
+        var isLagLimited = view.Settings.Standby is null && !SyncElection.IsExemptFromLagLimit(view, name);
+        return isLagLimited
+            && view.Cluster?.Status.Optime is { IsKnown: true } optime
+            && optime.AheadOf(position) > view.Settings.MaximumLagOnFailover;
     }
 
     /// <summary>
