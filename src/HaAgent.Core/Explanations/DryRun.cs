@@ -176,7 +176,7 @@ public sealed class DryRun
                 .FindTakeoverObstacles(view, name, target: Lsn.Unknown)
                 .Select(obstacle => ConditionText.Describe(view, report, obstacle))
                 .ToList();
-            if (report.Answer is { InRecovery: true, IsStreaming: false } answer && answer.Timeline != view.Timeline())
+            if (report.Answer is { InRecovery: true } answer && !SwitchoverRules.IsOnLocalTimeline(view, name))
             {
                 conditions.Add(ConditionText.DescribeOtherTimeline(view, answer.Timeline));
             }
@@ -304,7 +304,7 @@ public sealed class DryRun
 
     private NodeView CreateView(NodeName name) =>
         ReconstructedView.WithResponses(
-            ReconstructedView.Create(_survey, name),
+            name == Leader ? ReconstructedView.CreateForLeader(_survey) : ReconstructedView.Create(_survey, name),
             _survey.Names.ToDictionary(member => member, member => _survey.GetReport(member).Response)
         );
 

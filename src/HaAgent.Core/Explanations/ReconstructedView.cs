@@ -58,6 +58,33 @@ internal static class ReconstructedView
         return view;
     }
 
+    /// <summary>Like <see cref="Create"/>, with a WAL sender for each member that streams from the leader.</summary>
+    public static NodeView CreateForLeader(ClusterSurvey survey)
+    {
+        var view = Create(survey, survey.Cluster.LeaderName);
+        var senders =
+            from name in survey.Followers
+            where
+                survey.GetReport(name).Answer is { IsStreaming: true, Tags.ReplicateFrom: var upstream }
+                && (upstream.IsNone || upstream == view.Self)
+            select new WalSender(
+                Pid: 0,
+                User: "",
+                name.Value,
+                ClientAddress: null,
+                WalSenderState.Streaming,
+                WalSenderSyncState.Unknown,
+                SyncPriority: 0,
+                Flushed: Lsn.Unknown
+            );
+        return view.Sql() is { } sql
+            ? view with
+            {
+                Postgres = view.Postgres with { Sql = sql with { WalSenders = [.. senders] } },
+            }
+            : view;
+    }
+
     /// <summary>Returns the view after a poll of the other members and a probe of the local server.</summary>
     public static NodeView WithResponses(NodeView view, IReadOnlyDictionary<NodeName, PeerResponse> responses)
     {

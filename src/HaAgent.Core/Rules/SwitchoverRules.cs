@@ -270,7 +270,7 @@ internal static class SwitchoverRules
     /// local server cannot be queried.
     /// </summary>
     /// <remarks>LSNs are comparable only within one timeline.</remarks>
-    private static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
+    public static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
     {
         if (view.Sql() is not { } sql || IsStreaming(sql, candidate))
         {

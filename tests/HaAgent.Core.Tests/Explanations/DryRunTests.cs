@@ -86,6 +86,17 @@ public class DryRunTests
     }
 
     [Fact]
+    public void AcceptsOlderTimeline_OnlyIfCandidateStreamsFromLeader()
+    {
+        var survey = Healthy().WithAnswer("a", answer => answer with { Timeline = new(2) });
+        var result = DryRun.Evaluate(survey, Switchover("b"));
+        Assert.True(result.WouldSucceed, result.Summary);
+
+        var cascading = survey.WithTags("b", Tags.None with { ReplicateFrom = new("c") });
+        AssertFails(cascading, Switchover("b"), "on the leader's timeline 2");
+    }
+
+    [Fact]
     public void OnlyWarnsOfMemberThatIsNotNeeded()
     {
         var result = DryRun.Evaluate(Healthy().Down("b"), Switchover(""));
