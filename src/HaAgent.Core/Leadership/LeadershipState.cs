@@ -42,6 +42,9 @@ public sealed record LeadershipState
     /// <summary>The request in flight. No other request is sent until it completes.</summary>
     public DcsRequest PendingDcsRequest { get; private init; }
 
+    /// <summary>When this node last acquired the lock; zero if it never has. Renewals do not count.</summary>
+    public Instant AcquiredAt { get; private init; }
+
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; private init; }
 
@@ -132,7 +135,10 @@ public sealed record LeadershipState
         switch (completed.Result.Outcome)
         {
             case LeaseOutcome.Held:
-                return withoutRequest.WithConfirmedLease(completed.Result, completed.Timing);
+                return withoutRequest.WithConfirmedLease(completed.Result, completed.Timing) with
+                {
+                    AcquiredAt = completed.Request == DcsRequest.Acquiring ? completed.At : AcquiredAt,
+                };
 
             case LeaseOutcome.NotHeld when completed.At < ReclaimUntil:
                 return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };

@@ -113,12 +113,9 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return Candidates.PollIfStale(
-            view,
-            GetCandidates(view, request),
-            since: default,
-            ReasonId.SwitchoverPollingCandidates
-        );
+        // Ignore the polls of the election and of the write gate. A member that was down then may have returned.
+        var since = Instant.Max(view.State.Leadership.AcquiredAt, view.State.Server.PromotedAt ?? default);
+        return Candidates.PollIfStale(view, GetCandidates(view, request), since, ReasonId.SwitchoverPollingCandidates);
     }
 
     private static Decision? ClearIfNoCandidate(NodeView view)

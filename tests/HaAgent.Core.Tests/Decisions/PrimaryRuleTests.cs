@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Loop;
@@ -5,6 +6,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 
@@ -93,6 +95,35 @@ public class SwitchoverRuleTests
                 )
                 .Name.Value
         );
+
+    [Fact]
+    public void PollsAgain_WhenResultIsFromBeforePromotion()
+    {
+        var promotedAt = Given.Now + TimeSpan.FromSeconds(1);
+        var promote = new JobSpec.Promote(default, Deadline: Instant.Never);
+        Given
+            .Primary()
+            .WithUnreachablePeer("b")
+            .WithState(s => StateAfter.Job(s, HaSettings.Default, promote, new JobResult.Done(), promotedAt))
+            .With(view => view with { At = promotedAt })
+            .WithFailoverRequest("a", "b")
+            .AssertDecision<Decision.PollPeers>(ReasonId.SwitchoverPollingCandidates);
+    }
+
+    [Fact]
+    public void PollsAgain_WhenResultIsFromElectionOfStandbyLeader()
+    {
+        var electedAt = Given.Now + TimeSpan.FromSeconds(1);
+        var lease = new LeaseResult(LeaseOutcome.Held, electedAt, HaSettings.Default.Ttl, Detail: "");
+        Given
+            .Replica("a")
+            .InStandbyCluster()
+            .WithUnreachablePeer("b")
+            .WithState(s => StateAfter.LeaseRequest(s, HaSettings.Default, DcsRequest.Acquiring, lease, electedAt))
+            .With(view => view with { At = electedAt })
+            .WithFailoverRequest("a", "b")
+            .AssertDecision<Decision.PollPeers>(ReasonId.SwitchoverPollingCandidates);
+    }
 
     [Fact]
     public void StopsPrimary_WhenCandidateIsHealthy() =>

@@ -11,9 +11,6 @@ public class InterruptedPauseTests(ITestOutputHelper output) : PoolerTestBase
 {
     private const int TtlSeconds = 8;
 
-    /// <summary>How long an agent reuses the result of polling another member.</summary>
-    private static readonly TimeSpan PollResultLifetime = TimeSpan.FromSeconds(3);
-
     /// <summary>The steps that can be held. Each is named after the file that holds it.</summary>
     private static readonly string[] Steps = ["transactions", "before_stop", "shutdown", "pre_promote"];
 
@@ -56,9 +53,6 @@ public class InterruptedPauseTests(ITestOutputHelper output) : PoolerTestBase
             {
                 leader.Start();
             }
-
-            // The new leader found the former one unreachable, and would refuse a switchover while that result counts.
-            await Task.Delay(PollResultLifetime, TestContext.Current.CancellationToken);
         }
     }
 
