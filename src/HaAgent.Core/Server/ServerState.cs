@@ -212,7 +212,13 @@ public sealed record ServerState
         };
         if (!sql.InRecovery)
         {
-            return next with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false };
+            // A failed repair concerned an earlier leader, and must not be reported after the next demotion.
+            return next.WithoutRepairBackoff() with
+            {
+                Role = LocalRole.Primary,
+                IsPromotionIssued = false,
+                MayBePromoting = false,
+            };
         }
 
         // An issued promotion can take effect at any moment, so the server still counts as writable.

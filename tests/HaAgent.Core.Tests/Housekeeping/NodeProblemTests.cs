@@ -97,6 +97,23 @@ public class NodeProblemTests
         );
 
     [Fact]
+    public void ReportsFailedComparison_OnlyIfItFailedAfterServerWasPrimary()
+    {
+        // An election cancels the comparison of a replica, which then wins.
+        var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
+        var canceled = StateAfter.Job(Given.Replica().Build().State, check, new JobResult.Canceled());
+        var promoted = StateAfter.Readings(Given.Primary("b").WithState(_ => canceled));
+        var demoted = Given.Replica().WithState(_ => promoted.With(new() { Rewind = RewindState.CheckDue }));
+        Assert.Null(NodeProblem.Describe(demoted));
+
+        Assert.StartsWith(
+            "the timeline of this former primary cannot be compared",
+            NodeProblem.Describe(demoted.WithState(s => StateAfter.Job(s, check, new JobResult.Failed("refused")))),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public void ReportsDivergence_WhenRepairIsDisabled()
     {
         var diverged = Given.Replica().WithState(s => s.With(new() { Rewind = RewindState.Needed }));
