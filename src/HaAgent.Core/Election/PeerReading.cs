@@ -50,6 +50,12 @@ public abstract record PeerResponse
         /// <summary>Whether the member's WAL receiver is streaming.</summary>
         public bool IsStreaming { get; init; }
 
+        /// <summary>
+        /// Whether the member's WAL receiver has exceeded <c>wal_receiver_timeout</c> without disconnecting. Always
+        /// false if the member runs Patroni.
+        /// </summary>
+        public bool IsWalReceiverHung { get; init; }
+
         /// <summary>Whether the member's write probe fails. Always false if the member runs Patroni.</summary>
         public bool HasWriteFault { get; init; }
 

@@ -26,6 +26,9 @@ public static class PeerStatusParser
     /// <summary>The JSON key in the <c>haagent</c> object that names the fault while the write probe fails.</summary>
     public const string WriteFaultKey = "write_fault";
 
+    /// <summary>The JSON key in the <c>haagent</c> object that is present while the WAL receiver hangs.</summary>
+    public const string WalReceiverHungKey = "wal_receiver_hung";
+
     /// <summary>Parses the response body.</summary>
     /// <remarks>
     /// A body that is not a JSON object is treated like a timeout, which proves nothing about the member. It must not
@@ -70,6 +73,7 @@ public static class PeerStatusParser
                 && replayingLocalWal.ValueKind == JsonValueKind.True,
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
+            IsWalReceiverHung = FindObject(root, "haagent")?.TryGetProperty(WalReceiverHungKey, out _) == true,
             ClusterTimeline = ReadClusterTimeline(root),
             HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(WriteFaultKey, out _) == true,
         };

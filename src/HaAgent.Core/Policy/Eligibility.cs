@@ -354,6 +354,10 @@ internal static class Eligibility
     /// <remarks>
     /// A refused connection to the agent shows that the host is up. That host would have closed the replication
     /// connections if PostgreSQL had exited, so a replica that still streams shows that PostgreSQL is running.
+    /// <para>
+    /// A hung WAL receiver would not notice a closed connection, so it shows nothing either way. It is ignored only if
+    /// the local server provides evidence instead: that server follows the same primary, and does not stream.
+    /// </para>
     /// </remarks>
     private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
     {
@@ -366,10 +370,10 @@ internal static class Eligibility
             return false;
         }
 
-        var isLocalStreaming =
-            view.Sql() is { IsStreaming: true } && view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
-        return isLocalStreaming
-            || GetFreshResponses(view)
-                .Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+        var streamingPeers = GetFreshResponses(view)
+            .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+        return view.Sql() is { } sql && view.State.Server.AppliedConfiguration?.Follow?.Name == leader
+            ? sql.IsStreaming || streamingPeers.Any(peer => !peer.Answer.IsWalReceiverHung)
+            : streamingPeers.Any();
     }
 }

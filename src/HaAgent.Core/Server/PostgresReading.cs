@@ -201,6 +201,13 @@ public abstract record SqlReading
 
         public ReplicationState ReplicationState { get; init; }
         public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
+
+        /// <summary>
+        /// Whether the WAL receiver counts as streaming, but has received no message for <c>wal_receiver_timeout</c>.
+        /// A working receiver requests a reply after half of that time, and disconnects if none arrives. Always false
+        /// if the timeout is disabled.
+        /// </summary>
+        public bool IsWalReceiverHung { get; init; }
         public string? RestoreCommand { get; init; }
         public DateTimeOffset? PostmasterStartTime { get; init; }
 

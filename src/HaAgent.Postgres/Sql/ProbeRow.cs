@@ -40,6 +40,7 @@ internal static class ProbeRow
             ReplayPaused = row.GetBoolean(ProbeColumn.IsReplayPaused),
             IsReplayingLocalWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
             ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : ReplicationState.None,
+            IsWalReceiverHung = row.GetBoolean(ProbeColumn.IsWalReceiverHung),
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
@@ -201,5 +202,6 @@ internal static class ProbeRow
         public const int SlotsJson = 19;
         public const int IsReplayingLocalWal = 20;
         public const int CheckpointerPid = 21;
+        public const int IsWalReceiverHung = 22;
     }
 }

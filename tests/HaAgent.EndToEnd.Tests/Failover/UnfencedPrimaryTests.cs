@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
@@ -33,4 +35,33 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await AssertNoRowsLostAsync(writer, replicas);
         AssertLogged("still receiving WAL", replicas);
     }
+
+    [Fact]
+    public async Task IgnoresHungWalReceiver_OnlyAfterTheOldPrimaryHasStopped()
+    {
+        var parameters = new JsonObject { ["wal_receiver_timeout"] = "3s" };
+        var oldPrimary = await StartAsync(
+            TwoNodes with
+            {
+                Nodes = 3,
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
+        );
+        var replicas = Cluster.Nodes.Where(node => node != oldPrimary).ToList();
+        var (healthy, hung) = (replicas[0], replicas[1]);
+        await TestCluster.WaitUntilCaughtUpAsync(oldPrimary, replicas, LongTimeout);
+        using var suspended = SuspendedProcess.SuspendWalReceiver(hung);
+        await Eventually.HoldsAsync("the hung receiver is reported", LongTimeout, () => ReportsHungReceiverAsync(hung));
+
+        await oldPrimary.KillAgentAndGuardAsync();
+        await Cluster.Dcs.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
+        Assert.DoesNotContain(true, await Task.WhenAll(replicas.Select(BecomesWritableAsync)));
+        Assert.False(await ReportsHungReceiverAsync(healthy));
+
+        oldPrimary.KillPostgres();
+        Assert.Same(healthy, await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary));
+    }
+
+    private static async Task<bool> ReportsHungReceiverAsync(TestNode node) =>
+        (bool?)(await node.Rest.GetStatusAsync())?["haagent"]?["wal_receiver_hung"] == true;
 }

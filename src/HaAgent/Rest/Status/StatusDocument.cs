@@ -116,6 +116,11 @@ internal static class StatusDocument
             extension[PeerStatusParser.WriteFaultKey] = status.WriteFault.ToLabel();
         }
 
+        if (node.Sql is { IsWalReceiverHung: true })
+        {
+            extension[PeerStatusParser.WalReceiverHungKey] = true;
+        }
+
         if (status.AreCommitsBlocked)
         {
             extension["commits_wait"] =

@@ -1,0 +1,52 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Decisions;
+
+/// <summary>Tests rule R72 when the host of the previous primary <c>a</c> is up, but its agent is not.</summary>
+public class HungWalReceiverElectionTests
+{
+    [Fact]
+    public void IgnoresHungReceiverOfPeer_WhenCandidateCannotStreamEither() =>
+        Candidate("a", ReplicationState.None, isPeerHung: true)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+
+    [Theory]
+    [InlineData("a", ReplicationState.None, false)]
+    [InlineData("a", ReplicationState.Streaming, true)]
+    [InlineData("c", ReplicationState.None, true)]
+    [InlineData("c", ReplicationState.Streaming, true)]
+    [InlineData(null, ReplicationState.None, true)]
+    public void Waits_WhenPrimaryMayBeRunning(string? upstream, ReplicationState state, bool isPeerHung) =>
+        Candidate(upstream, state, isPeerHung).AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+
+    [Fact]
+    public void Waits_WhenOwnReceiverHangs() =>
+        Candidate("a", ReplicationState.Streaming, isPeerHung: false, isHung: true)
+            .WithPeer("c", Given.DefaultLsn.Value)
+            .AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+
+    private static Given Candidate(string? upstream, ReplicationState state, bool isPeerHung, bool isHung = false)
+    {
+        var follow = upstream is null ? null : new Upstream(new(upstream), $"postgres://{upstream}");
+        var applied = new AppliedConfiguration(Pid: 4711, AsPrimary: false, follow, SettingsVersion: 0);
+        var sql = Given.Replica().Build().Sql()! with { ReplicationState = state, IsWalReceiverHung = isHung };
+        return Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a", PeerFailure.Refused)
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer =>
+                peer with
+                {
+                    IsStreaming = true,
+                    IsWalReceiverHung = isPeerHung,
+                }
+            )
+            .WithState(s => s.With(new() { AppliedConfiguration = applied }))
+            .With(view => view with { Postgres = view.Postgres with { Sql = sql } });
+    }
+}
