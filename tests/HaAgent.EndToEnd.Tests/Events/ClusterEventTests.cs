@@ -5,6 +5,7 @@ using HaAgent.Core.Events;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using static System.StringComparison;
 
 namespace HaAgent.EndToEnd.Tests.Events;
@@ -70,6 +71,34 @@ public class ClusterEventTests : ClusterTestBase
             receiver
                 .Events.Where(body => (string?)body["kind"] == EventKinds.LeaderChange)
                 .Select(body => (string?)body["id"]);
+    }
+
+    /// <summary>A restart of etcd extends all leases, so the leader key outlasts the demotion.</summary>
+    [Fact]
+    public async Task ReportsPromotion_WhenLeaderKeyOutlastsDcsOutage()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Dcs = TestDcsKind.Etcd,
+                Nodes = 2,
+                UseWitness = false,
+            }
+        );
+        var key = await Cluster.ReadLeaderKeyAsync();
+        await Cluster.Dcs.KillAllAsync();
+        await Eventually.HoldsAsync("the leader is demoted", LongTimeout, async () =>
+            (string?)(await leader.Rest.GetStatusAsync())?["role"] == "replica"
+        );
+
+        Cluster.Dcs.StartAll();
+        await Cluster.Dcs.WaitUntilHealthyAsync();
+        var change = await WaitForEventAsync(EventKinds.LeaderChange);
+        Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
+        Assert.Equal((leader.Name, leader.Name), (change.PreviousLeader, change.Member));
+        Assert.StartsWith($"{leader.Name} is the leader again after an interruption", change.Message, Ordinal);
+        Assert.NotNull(change.GapMs);
+        await AssertWritableAsync(leader.Name);
     }
 
     [Fact]
