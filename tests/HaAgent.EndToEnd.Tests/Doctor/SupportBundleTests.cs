@@ -76,7 +76,13 @@ public class SupportBundleTests : DoctorTestBase
 
     private static async Task PlantSecretsInLogsAsync(TestNode leader)
     {
+        // Whenever the agent applies its configuration, it removes primary_conninfo from postgresql.auto.conf.
+        const string Applied = "nothing to reload";
+        var appliedCount = CountLogLines(leader, Applied);
         await leader.Rest.PatchConfigAsync(Json("""{"comment": "PLANTEDchange"}"""));
+        await Eventually.HoldsAsync("the leader has applied the change", LongTimeout, () =>
+            CountLogLines(leader, Applied) > appliedCount
+        );
         await Eventually.HoldsAsync("the journal has the old value", LongTimeout, async () =>
             (await leader.Rest.GetAsync("/events")).Body.Contains("PLANTEDunknown", StringComparison.Ordinal)
         );
