@@ -29,12 +29,9 @@ public class TerminalOutputTests : ClusterTestBase
         await replica.Rest.PostAsync("/reload", []);
         await TestCluster.WaitForCyclesAsync(replica, 2, LongTimeout);
 
-        // script(1) gives the command a terminal.
-        var command =
-            $"TERM=xterm NO_COLOR= {AgentBinaries.Ctl} -c {leader.ConfigurationFile} reinit {Cluster.Scope} {replica.Name} --force --wait";
-        var output = (await CommandRunner.RunAsync("script", ["-qec", command, "/dev/null"], 2 * LongTimeout))
-            .EnsureSuccess()
-            .Out;
+        var output = await RunOnTerminalAsync(
+            $"-c {leader.ConfigurationFile} reinit {Cluster.Scope} {replica.Name} --force --wait"
+        );
         Assert.Contains("\u001b[1;32mLeader\u001b[0m", output, StringComparison.Ordinal);
         Assert.Matches($@"{replica.Name}: \[#+-+\] +\d+% \d+/\d+ MB, \d+\.\d MB/s, \d+:\d\d left", output);
         Assert.Contains($"\u001b[2KReinitialize is completed on: {replica.Name}", output, StringComparison.Ordinal);
@@ -47,5 +44,27 @@ public class TerminalOutputTests : ClusterTestBase
         Assert.All(Cluster.Nodes, node =>
             Assert.Contains($"\n{node.Name}: unknown\n  server", why.Out, StringComparison.Ordinal)
         );
+    }
+
+    [Theory]
+    [InlineData("--help")]
+    [InlineData("--help < /dev/null")]
+    [InlineData("--help | cat")]
+    public async Task LeavesKeypadModeOff(string arguments)
+    {
+        var output = await RunOnTerminalAsync(arguments);
+
+        Assert.Contains("Usage:", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("\u001b[?1h", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("\u001b=", output, StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs <c>haagentctl</c> on the pseudo-terminal of script(1), and returns all output.</summary>
+    /// <param name="arguments">The rest of the shell command.</param>
+    private static async Task<string> RunOnTerminalAsync(string arguments)
+    {
+        var command = $"TERM=xterm NO_COLOR= {AgentBinaries.Ctl} {arguments}";
+        var result = await CommandRunner.RunAsync("script", ["-qec", command, "/dev/null"], 2 * LongTimeout);
+        return result.EnsureSuccess().Out;
     }
 }
