@@ -154,7 +154,7 @@ internal sealed class Watchdog : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                HandleFailure(e.Message);
+                HandleFailure(WatchdogDevice.FindAccessError(_options.Device) ?? e.Message);
             }
         }
     }

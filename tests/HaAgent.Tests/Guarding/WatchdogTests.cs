@@ -120,7 +120,7 @@ public sealed class WatchdogTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.False(watchdog.TryArm(GetLeaseEnd(Now)));
-        Assert.NotNull(watchdog.Problem);
+        Assert.Equal(missing.Device + ": No such file or directory", watchdog.Problem);
 
         watchdog.ApplyOptions(Required);
         Assert.Null(watchdog.Problem);
@@ -133,6 +133,7 @@ public sealed class WatchdogTests : IDisposable
         using var watchdog = Create(Required with { Mode = WatchdogMode.Automatic, Device = _device.Path + "1" });
         Assert.True(watchdog.TryArm(GetLeaseEnd(Now)));
         Assert.Null(watchdog.Problem);
+        Assert.Equal(_device.Path + "1: No such file or directory", watchdog.DeviceError);
         Assert.False(watchdog.IsActive);
         Assert.Empty(_log.GetLines(LogLevel.Warning));
     }
