@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Doctor;
@@ -26,6 +28,8 @@ public class DoctorCommandTests
     );
 
     private readonly FakeClusterDcs _dcs = new() { ["initialize"] = "1", ["leader"] = "n0" };
+
+    private (int Code, string Body) _replicaPosition = Position("replica");
 
     [Fact]
     public async Task ExitsWith0AndReportsEachCheck_WhenAllIsWell()
@@ -152,8 +156,9 @@ public class DoctorCommandTests
     public async Task ReportsAReplicaThatCannotBePromoted()
     {
         _dcs["status"] = """{"optime": 67108960}""";
+        _replicaPosition = Position("replica", 60_000_000);
 
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"), Position("replica", 60_000_000));
+        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
 
         Assert.Collection(
             result.Problems,
@@ -166,8 +171,9 @@ public class DoctorCommandTests
     public async Task KeepsTheCauseInTheFirstLine_WhenThereIsNoSuccessor()
     {
         var stopped = (200, Status("n1").Body.Replace("running", "stopped", Ordinal));
+        _replicaPosition = (503, """{"state": "stopped"}""");
 
-        var result = await RunAsync([stopped, Diagnosis("n0"), (503, """{"state": "stopped"}""")]);
+        var result = await RunAsync([stopped, Diagnosis("n0")]);
 
         Assert.Matches("^CRITICAL: failover: .*n1: the state of PostgreSQL is \"stopped\"", result.Out);
     }
@@ -271,6 +277,25 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task WaitsOnlyOnce_WhenAMemberHangs()
+    {
+        using var hung = new TcpListener(IPAddress.Loopback, 0);
+        hung.Start();
+        _dcs["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", $"http://{hung.LocalEndpoint}");
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+
+        var run = RunJsonAsync(Status("n1"), Diagnosis("n0"));
+
+        // The requests for /patroni and /why both arrive before either of them times out.
+        using var first = await hung.AcceptSocketAsync(deadline.Token);
+        using var second = await hung.AcceptSocketAsync(deadline.Token);
+        var response = "HTTP/1.1 500 x\r\nContent-Length: 0\r\n\r\n"u8.ToArray();
+        await first.SendAsync(response, deadline.Token);
+        await second.SendAsync(response, deadline.Token);
+        Assert.Contains("members n2: the agent does not respond", (await run).ToString(), Ordinal);
+    }
+
+    [Fact]
     public async Task NamesASkippedCheck_AndIgnoresItsFindings()
     {
         _dcs.Survey = _dcs.Survey with { Alarms = ["NOSPACE"] };
@@ -370,8 +395,10 @@ public class DoctorCommandTests
 
     private async Task<CtlRunResult> RunAsync((int Code, string Body)[] responses, params string[] options)
     {
-        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"), Position("primary"));
-        await using var replica = new FakeMemberApi([.. responses, Position("replica")]);
+        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"));
+        await using var replica = new FakeMemberApi(responses);
+        leader.ResponsesByPath["/why"] = Position("primary");
+        replica.ResponsesByPath["/why"] = _replicaPosition;
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
 

@@ -49,6 +49,9 @@ internal sealed class FakeMemberApi : IAsyncDisposable
     /// <summary>The subject of each connection's client certificate, or null if the client sent none.</summary>
     public List<string?> ClientCertificates { get; } = [];
 
+    /// <summary>The responses for paths whose requests have no fixed place in the order.</summary>
+    public Dictionary<string, (int Code, string Body)> ResponsesByPath { get; } = [];
+
     /// <summary>Called before each response is sent.</summary>
     public Action? OnRequest { get; set; }
 
@@ -147,7 +150,7 @@ internal sealed class FakeMemberApi : IAsyncDisposable
             return;
         }
 
-        var (code, text) = _responses.Count > 0 ? _responses.Dequeue() : (500, "not expected");
+        var (code, text) = TakeResponse(path: request[1]);
         var bytes = Encoding.UTF8.GetBytes(text);
         var head = string.Create(
             CultureInfo.InvariantCulture,
@@ -155,4 +158,9 @@ internal sealed class FakeMemberApi : IAsyncDisposable
         );
         await stream.WriteAsync((byte[])[.. Encoding.ASCII.GetBytes(head), .. bytes], _shutdown.Token);
     }
+
+    private (int Code, string Body) TakeResponse(string path) =>
+        ResponsesByPath.TryGetValue(path, out var response) || _responses.TryDequeue(out response)
+            ? response
+            : (500, "not expected");
 }

@@ -40,8 +40,9 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
             );
         }
 
-        var members = cluster is null ? await ExamineWithoutDcsAsync() : await ExamineAsync(cluster.Members);
+        var examination = cluster is null ? ExamineWithoutDcsAsync() : ExamineAsync(cluster.Members);
         var reports = cluster is null ? null : await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken);
+        var members = await examination;
         var later = cluster is null ? null : (await TryReadAsync(dcs)).Cluster;
         var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
         return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
