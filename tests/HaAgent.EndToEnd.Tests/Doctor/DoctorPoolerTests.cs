@@ -34,6 +34,11 @@ public class DoctorPoolerTests : DoctorTestBase
         await pooler.RunAsync("RESUME app");
         await ExpectAsync();
 
+        // Like --validate-config, doctor also checks the entries that do not point to the leader now.
+        await File.AppendAllTextAsync(pooler.DatabasesFile, "other = host=127.0.0.1 port=1 min_pool_size=2\n");
+        await pooler.RunAsync("RELOAD");
+        await ExpectAsync(".* has min_pool_size = 2 for the database other");
+
         pooler.Process.Freeze();
         await ExpectAsync("PgBouncer at .* does not respond: timed out$");
     }

@@ -51,7 +51,7 @@ internal static class PoolerCheck
             var settings = await console.GetSettingsAsync(CancellationToken.None);
             var databases = await console.GetDatabasesAsync(CancellationToken.None);
             var findings = CheckSettings(address, options, settings)
-                .Concat(CheckDatabases(address, options, [.. databases.Where(database => database.Server == leader)]));
+                .Concat(CheckDatabases(address, options, databases));
             return diagnosis with
             {
                 Databases =
