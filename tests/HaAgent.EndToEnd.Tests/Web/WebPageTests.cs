@@ -66,7 +66,9 @@ public sealed class WebPageTests : ClusterTestBase
         await browser.WaitForTextAsync("#action-message", $"Successfully switched over to \"{candidate.Name}\"");
         await keyboard.PressAsync("Escape");
         await Cluster.WaitForLeaderAsync(candidate, LongTimeout);
-        await browser.WaitForTextAsync("#last-change", $"{RestClient.Username} (web page, 127.0.0.1)");
+        var initiator = $"by {RestClient.Username} (web page, 127.0.0.1)";
+        await browser.WaitForTextAsync("#last-change", initiator);
+        Assert.EndsWith(initiator, await browser.GetTextAsync("#last-change .panel-header"), StringComparison.Ordinal);
         await browser.WaitForTextAsync("#events", $"Reason: {Markup}");
     }
 
@@ -85,6 +87,8 @@ public sealed class WebPageTests : ClusterTestBase
 
         await browser.WaitForTextAsync("#last-change .handover", $"{oldLeader.Name} → {leader}");
         await browser.WaitForTextAsync("#last-change .phases", "Promotion");
+        await browser.WaitForTextAsync("#last-change", $"Election: {leader} was at LSN");
+        await browser.WaitForTextAsync("#events", $"Election: {leader} was at LSN");
         await browser.WaitForTextAsync("#topology .role-left", oldLeader.Name);
         await oldLeader.KillHostAsync();
     }

@@ -58,6 +58,7 @@ function entry(event) {
         </p>
         <p>${event.message}</p>
         ${event.reason ? html`<p class="muted">Reason: ${event.reason}</p>` : nothing}
+        ${event.election ? html`<p class="muted">Election: ${event.election}</p>` : nothing}
         ${event.phases ? phaseChart(event.phases) : nothing}
       </div>
     </li>`;

@@ -31,7 +31,8 @@ export function lastLeaderChangePanel({ cluster, journal }) {
       ${typeof change.gap_ms === "number" ? gap(change) : nothing}
     </div>
     ${change.phases ? phaseChart(change.phases) : nothing}
-    <p class="muted small panel-note">${change.message}</p>`);
+    <p class="muted small panel-note">${change.message}</p>
+    ${change.election ? html`<p class="muted small">Election: ${change.election}</p>` : nothing}`);
 }
 
 export function describeInitiator({ type, rule, operator, address }) {
@@ -43,8 +44,9 @@ export function describeInitiator({ type, rule, operator, address }) {
     return "observed by the agent";
   }
 
+  // The name of a request from this page ends with the browser's address.
   const name = operator ?? (type === "external" ? "another program" : type);
-  return address ? `by ${name} from ${address}` : `by ${name}`;
+  return address && !name.endsWith(`, ${address})`) ? `by ${name} from ${address}` : `by ${name}`;
 }
 
 export function phaseChart(phases) {
