@@ -45,13 +45,9 @@ internal static class PoolerCheck
     )
     {
         var diagnosis = new PoolerDiagnosis(address.ToString(), Error: null, leader?.ToString(), [], []);
-        await using var console = new PgBouncerConsole(address, options.User, clock);
         try
         {
-            var settings = await console.GetSettingsAsync(CancellationToken.None);
-            var databases = await console.GetDatabasesAsync(CancellationToken.None);
-            var findings = CheckSettings(address, options, settings)
-                .Concat(CheckDatabases(address, options, databases));
+            var (databases, findings) = await InspectAsync(address, options, clock, CancellationToken.None);
             return diagnosis with
             {
                 Databases =
@@ -86,7 +82,7 @@ internal static class PoolerCheck
         }
     }
 
-    private static async Task<List<PoolerFinding>> CheckPoolerAsync(
+    private static async Task<PoolerFinding[]> CheckPoolerAsync(
         PoolerAddress address,
         PgBouncerOptions options,
         TimeProvider clock,
@@ -94,14 +90,11 @@ internal static class PoolerCheck
     )
     {
         var isLocal = address == options.Address;
-        await using var console = new PgBouncerConsole(address, options.User, clock);
+        var isOnlyMonitored = isLocal && options.DatabasesFile is null && options.Poolers?.Contains(address) != true;
         try
         {
-            var settings = await console.GetSettingsAsync(cancellationToken);
-            var databases = await console.GetDatabasesAsync(cancellationToken);
-            return isLocal && options.DatabasesFile is null && options.Poolers?.Contains(address) != true
-                ? []
-                : [.. CheckSettings(address, options, settings), .. CheckDatabases(address, options, databases)];
+            var (_, findings) = await InspectAsync(address, options, clock, cancellationToken);
+            return isOnlyMonitored ? [] : findings;
         }
         catch (PgBouncerException e)
         {
@@ -109,6 +102,24 @@ internal static class PoolerCheck
             var setting = $"{PgBouncerOptions.Section}.{(isLocal ? "address" : "poolers")}";
             return [new($"{setting}: {e.Message}", IsError: isLocal || !e.IsUnreachable) { IsFoundByProbe = isLocal }];
         }
+    }
+
+    /// <summary>Logs in to a pooler, and returns its databases and the problems of its settings.</summary>
+    /// <exception cref="PgBouncerException">The pooler does not respond, or rejects the login.</exception>
+    private static async Task<(IReadOnlyList<PooledDatabase> Databases, PoolerFinding[] Findings)> InspectAsync(
+        PoolerAddress address,
+        PgBouncerOptions options,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var console = new PgBouncerConsole(address, options.User, clock);
+        var settings = await console.GetSettingsAsync(cancellationToken);
+        var databases = await console.GetDatabasesAsync(cancellationToken);
+        return (
+            databases,
+            [.. CheckSettings(address, options, settings), .. CheckDatabases(address, options, databases)]
+        );
     }
 
     private static IEnumerable<PoolerFinding> CheckSettings(
