@@ -73,8 +73,7 @@ public sealed record ClusterEvent
             PreviousLeader = Limit(PreviousLeader),
             Election = Limit(Election, MaxMessageLength),
             Phases = Phases
-                ?.OfType<EventPhase>()
-                .Take(MaxPhases)
+                ?.Take(MaxPhases)
                 .Select(phase => phase with { Name = Limit(phase.Name) })
                 .ToImmutableArray(),
         };

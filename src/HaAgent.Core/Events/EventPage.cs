@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Events;
 
@@ -14,10 +15,10 @@ public sealed record EventPage(long Cursor, ImmutableArray<ClusterEvent> Events,
     /// <summary>Parses a response, and makes its texts printable. Never throws.</summary>
     /// <returns>Null if the body is anything else, such as the health check with which Patroni responds.</returns>
     public static EventPage? Parse(string body) =>
-        EventJson.Parse(body, EventJson.Default.EventPage) is { Events.IsDefault: false } page
+        TypedJson.Parse(body, EventJson.Default.EventPage) is { Events.IsDefault: false } page
             ? new(
                 page.Cursor,
-                [.. page.Events.OfType<ClusterEvent>().Select(entry => entry.ToPrintable())],
+                [.. page.Events.Select(entry => entry.ToPrintable())],
                 ClusterEvent.Limit(page.Problem, maxLength: 1000)
             )
             : null;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Settings.Dynamic;
@@ -29,11 +30,11 @@ public sealed record MemberNotes(
 
     /// <summary>Parses a response; returns null if it is invalid. Never throws.</summary>
     public static MemberNotes? Parse(string body) =>
-        EventJson.Parse(body, EventJson.Default.MemberNotes) is { IsValid: true } notes ? notes : null;
+        TypedJson.Parse(body, EventJson.Default.MemberNotes) is { IsValid: true } notes ? notes : null;
 
     private bool IsValid =>
         !Requests.IsDefault
-        && Requests.All(request => request is not null && IsInRange(request.At))
+        && Requests.All(request => IsInRange(request.At))
         && new[] { Now, Stop?.DetectedAt, Stop?.StoppedAt, Stop?.NotBefore, Stop?.FencedAt }.All(IsInRange);
 
     /// <summary>Converts all instants to the monotonic clock of the member that has received the response.</summary>

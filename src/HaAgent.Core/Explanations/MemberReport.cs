@@ -80,21 +80,12 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
             return null;
         }
 
-        try
-        {
-            // The serializer does not check the elements of collections for null.
-            var knowledge = section.Deserialize(ExplanationJson.Default.LocalKnowledge);
-            return
-                knowledge is { FailedConditions.IsDefault: false }
-                && knowledge.FailedConditions.All(condition => condition is not null)
-                && knowledge.Members.Values.All(url => url is not null)
-                ? knowledge
-                : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
+        // The serializer does not check the values of a dictionary for null.
+        var knowledge = TypedJson.Parse(section.GetRawText(), ExplanationJson.Default.LocalKnowledge);
+        return
+            knowledge is { FailedConditions.IsDefault: false } && knowledge.Members.Values.All(url => url is not null)
+            ? knowledge
+            : null;
     }
 
     private static JsonElement Find(JsonElement parent, string name) =>

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using HaAgent.Core.Events;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Postgres.Persistence;
 
@@ -261,7 +262,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
         var text = file.Read();
         var lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var events = lines
-            .Select(line => EventJson.Parse(line, EventJson.Default.ClusterEvent)?.ToPrintable())
+            .Select(line => TypedJson.Parse(line, EventJson.Default.ClusterEvent)?.ToPrintable())
             .OfType<ClusterEvent>()
             .Select(entry =>
                 (Event: entry, Line: JsonSerializer.SerializeToUtf8Bytes(entry, EventJson.Default.ClusterEvent))

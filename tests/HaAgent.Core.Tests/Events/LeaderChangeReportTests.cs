@@ -108,6 +108,7 @@ public class LeaderChangeReportTests
     [Theory]
     [InlineData("")]
     [InlineData("null")]
+    [InlineData("""{"cursor":1,"events":[null]}""")]
     [InlineData("""{"state":"running","role":"primary"}""")]
     [InlineData("""{"cursor":1,"events":null,"now":{"ticks":1},"utc":"2030-01-01","requests":[null]}""")]
     [InlineData(

@@ -159,7 +159,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
             };
         }
 
-        return DoctorJson.Parse(body, DoctorJson.Default.DiagnosisReply) is { } reply
+        return TypedJson.Parse(body, DoctorJson.Default.DiagnosisReply) is { } reply
             ? evidence with
             {
                 Diagnosis = reply,

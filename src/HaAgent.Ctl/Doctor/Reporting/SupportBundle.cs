@@ -199,7 +199,7 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
 
     private void AddSupportFiles(string directory, MemberEvidence member, string body)
     {
-        var files = DoctorJson.Parse(body, DoctorJson.Default.SupportFileArray);
+        var files = TypedJson.Parse(body, DoctorJson.Default.SupportFileArray);
         foreach (
             var file in files ?? [new SupportFile("the settings and logs", Content: null, "the response is unreadable")]
         )
