@@ -53,6 +53,20 @@ internal sealed class BrowserPage : IAsyncDisposable
             selector
         );
 
+    /// <summary>Returns whether an element is completely within the viewport, and its center is not covered.</summary>
+    public Task<bool> IsInViewAsync(string selector) =>
+        Page.EvaluateFunctionAsync<bool>(
+            """
+            query => {
+              const element = document.querySelector(query);
+              const { left, top, right, bottom } = element.getBoundingClientRect();
+              return left >= 0 && top >= 0 && right <= innerWidth && bottom <= innerHeight
+                && element.contains(document.elementFromPoint((left + right) / 2, (top + bottom) / 2));
+            }
+            """,
+            selector
+        );
+
     public Task WaitForTextAsync(string selector, string text) =>
         Eventually.HoldsAsync($"{selector} shows: {text}", Timeout, async () =>
         {
@@ -83,6 +97,7 @@ internal sealed class BrowserPage : IAsyncDisposable
         string[] arguments =
         [
             "--headless",
+            "--hide-scrollbars",
             "--no-sandbox",
             "--disable-gpu",
             "--disable-dev-shm-usage",

@@ -45,6 +45,10 @@ public sealed class WebPageTests : ClusterTestBase
     private async Task SwitchOverWithKeyboardAsync(BrowserPage browser, TestNode candidate)
     {
         var (page, keyboard) = (browser.Page, browser.Page.Keyboard);
+
+        // This is the screen of a small phone.
+        await page.SetViewportAsync(new() { Width = 320, Height = 568 });
+        Assert.True(await browser.IsInViewAsync("#action-pause"));
         await page.FocusAsync("#action-switchover");
         await keyboard.PressAsync("Enter");
         await browser.WaitForTextAsync("#confirm:enabled", "Switch over");
@@ -57,8 +61,10 @@ public sealed class WebPageTests : ClusterTestBase
             await keyboard.TypeAsync(text);
         }
 
+        await page.EvaluateExpressionAsync("document.querySelector('dialog').scrollTo(0, 0)");
         await keyboard.PressAsync("Enter");
         await browser.WaitForTextAsync("#action-message", "the password is wrong");
+        Assert.True(await browser.IsInViewAsync("#action-message"));
         Assert.False(await candidate.IsWritableAsync());
 
         await keyboard.PressAsync("Backspace");

@@ -19,6 +19,8 @@ const CHECKS = {
   failed: { tone: "critical", text: "Failed:" },
 };
 
+let revealedMessage = null;
+
 export function actionDialog(state) {
   return html`
     <dialog aria-labelledby="dialog-title" @close=${closeAction}>${state.action ? form(state) : nothing}</dialog>`;
@@ -31,6 +33,12 @@ export function syncDialog(action) {
     dialog.showModal();
   } else if (!action && dialog.open) {
     dialog.close();
+  }
+
+  // On a small screen, the buttons are always visible, but a new message may be below the visible part of the dialog.
+  if (action?.message && action.message !== revealedMessage) {
+    revealedMessage = action.message;
+    dialog.querySelector("#action-message").scrollIntoView({ block: "nearest" });
   }
 }
 
