@@ -1,0 +1,90 @@
+using System.Text.RegularExpressions;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+using PuppeteerSharp;
+
+namespace HaAgent.EndToEnd.Tests.Web;
+
+/// <summary>Takes the screenshot of the web page for the documents. docs/web.md has the command.</summary>
+[Collection(nameof(NonParallel))]
+public sealed class WebScreenshotTests : ClusterTestBase
+{
+    [Fact(Explicit = true)]
+    public async Task WritesTheScreenshot_AfterAFailover()
+    {
+        await using var browser = new BrowserPage();
+        var oldLeader = await StartAsync(CreateOptions());
+        var leader = (await WaitForSyncStandbysAsync(1))[0];
+        await browser.OpenAsync(leader.Configuration.WebUrl!);
+        await browser.Page.ClickAsync("#lag .choice button");
+        await browser.WaitForTextAsync("#health", "Healthy");
+
+        oldLeader.KillPostgres();
+        await Cluster.WaitForLeaderAsync(leader, LongTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await WaitUntilOlderThanAsync(browser, seconds: 20);
+        var synchronous = (await WaitForSyncStandbysAsync(1))[0];
+        await CauseLagAsync(browser, leader, Cluster.Nodes.Except([leader, synchronous]).Single());
+        await WaitUntilOlderThanAsync(browser, seconds: 50);
+        await browser.WaitForTextAsync("#health", "Healthy");
+
+        await SaveScreenshotAsync(browser.Page, Checkout.GetPath("docs/images/web-page.png"));
+    }
+
+    private static ClusterOptions CreateOptions()
+    {
+        var settings = ClusterOptions.FastProfile.DcsOverrides;
+        settings["synchronous_mode"] = true;
+        settings["primary_start_timeout"] = 0;
+        return ClusterOptions.FastProfile with
+        {
+            Scope = "demo",
+            UseWebPage = true,
+            UseWitness = false,
+            DcsOverrides = settings,
+            PreferredPorts = new PreferredPorts(Postgres: 5432),
+        };
+    }
+
+    /// <summary>Waits until the last leader change is old enough, so that the lag chart fills up.</summary>
+    private static async Task WaitUntilOlderThanAsync(BrowserPage browser, int seconds) =>
+        await Eventually.HoldsAsync($"the leader change was {seconds} s ago", LongTimeout, async () =>
+            int.TryParse(Regex.Match(await browser.GetTextAsync("#last-change"), @"\d+(?= s ago)").Value, out var age)
+            && age >= seconds
+        );
+
+    private static async Task CauseLagAsync(BrowserPage browser, TestNode leader, TestNode standby)
+    {
+        var startup = standby
+            .GetPostgresProcesses()
+            .Single(process => process.Title.Contains(": startup", StringComparison.Ordinal));
+        LinuxProcesses.Send(startup.Pid, Signal.Stop);
+        for (var step = 0; step < 8; step++)
+        {
+            var legend = await browser.GetTextAsync("#lag .legend");
+            await leader.QueryAsync("SELECT pg_logical_emit_message(true, '', repeat('x', 400000))::text");
+            await Eventually.HoldsAsync("the page shows more lag", LongTimeout, async () =>
+                await browser.GetTextAsync("#lag .legend") != legend
+            );
+        }
+
+        LinuxProcesses.Send(startup.Pid, Signal.Continue);
+    }
+
+    /// <summary>Saves the part of the page above the events.</summary>
+    private static async Task SaveScreenshotAsync(IPage page, string path)
+    {
+        var height = await page.EvaluateExpressionAsync<int>("document.getElementById('events').offsetTop");
+        await page.SetViewportAsync(
+            new()
+            {
+                Width = page.Viewport.Width,
+                Height = height,
+                DeviceScaleFactor = 1.5,
+            }
+        );
+        await page.ScreenshotAsync(path);
+    }
+}
