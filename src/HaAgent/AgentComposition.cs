@@ -50,6 +50,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// <summary>How long the shutdown waits for pending callbacks. systemd is asked to wait 50% longer.</summary>
     private static readonly TimeSpan CallbackDrainTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
+    private static readonly TimeoutClock AdapterClock = new();
 
     private readonly AgentOptions _options;
     private readonly NodeIdentity _identity;
@@ -104,7 +105,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             postgres = await LocalPostgresServer.OpenAsync(
                 options.Postgres,
                 settings.Dynamic,
-                Clock,
+                AdapterClock,
                 log.CreateLogger("HaAgent.Postgres"),
                 log.CreateLogger("HaAgent.Postgres.Postmaster")
             );
@@ -362,7 +363,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         // A primary that was left with a short lease cannot wait long for an unreachable DCS server.
         var retryTimeout = (current.ShortTiming ?? current.Timing).RetryTimeout;
         var timing = new Timing(current.Ttl, current.LoopWait, retryTimeout);
-        return _options.Dcs.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
+        return _options.Dcs.Start(timing, AdapterClock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
     }
 
     private EventRecorder CreateEventRecorder()

@@ -22,15 +22,18 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     private readonly PriorityQueue<Alarm, long> _pending = new();
     private bool _isDisposed;
 
-    public AlarmThread() =>
+    public AlarmThread(string threadName = "haagent-alarms") =>
         new Thread(Run)
         {
             IsBackground = true,
-            Name = "haagent-alarms",
+            Name = threadName,
             Priority = ThreadPriority.AboveNormal,
         }.Start();
 
     public override long TimestampFrequency => _clock.TimestampFrequency;
+
+    /// <summary>When the earliest alarm is due. Without an alarm it is 0, which disarms the timer.</summary>
+    private long FirstDueTime => _pending.TryPeek(out _, out var due) ? due : 0;
 
     public override long GetTimestamp() => _clock.GetTimestamp();
 
@@ -76,14 +79,12 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
                     return null;
                 }
 
-                var hasPending = _pending.TryPeek(out _, out var due);
-                if (hasPending && due <= GetTimestamp())
+                if (_pending.Count > 0 && FirstDueTime <= GetTimestamp())
                 {
                     return _pending.Dequeue();
                 }
 
-                // A due time of 0 disarms the timer.
-                _timer.Set(hasPending ? due : 0);
+                _timer.Set(FirstDueTime);
             }
 
             _timer.Sleep();
@@ -94,17 +95,22 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     {
         lock (_lock)
         {
-            _pending.Remove(alarm, out _, out _);
-            if (dueTime < TimeSpan.Zero || _isDisposed)
+            if (_isDisposed)
             {
                 return;
             }
 
-            _pending.Enqueue(alarm, GetTimestamp() + (long)(dueTime.TotalSeconds * TimestampFrequency));
-            if (_pending.Peek() == alarm)
+            var previousFirst = FirstDueTime;
+            _pending.Remove(alarm, out _, out _);
+            if (dueTime >= TimeSpan.Zero)
             {
-                _pending.TryPeek(out _, out var first);
-                _timer.Set(first);
+                _pending.Enqueue(alarm, GetTimestamp() + (long)(dueTime.TotalSeconds * TimestampFrequency));
+            }
+
+            // This also follows a removal, so that a canceled alarm does not wake the thread.
+            if (FirstDueTime != previousFirst)
+            {
+                _timer.Set(FirstDueTime);
             }
         }
     }
