@@ -26,22 +26,34 @@ internal sealed class DiskThread : IDisposable
     /// still run later.
     /// </exception>
     /// <exception cref="IOException">The operation threw this exception.</exception>
-    public async Task<T> RunAsync<T>(Func<T> operation, TimeSpan timeout)
+    public Task<T> RunAsync<T>(Func<T> operation, TimeSpan timeout)
     {
-        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_work)
         {
-            ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (_work.Count == MaxQueueLength)
+            if (_isDisposed)
             {
-                throw new TimeoutException("The disk is not responding: too many requests are queued.");
+                return Task.FromException<T>(new ObjectDisposedException(nameof(DiskThread)));
             }
 
-            _work.Enqueue(() => Execute(operation, completion));
-            Monitor.Pulse(_work);
-        }
+            if (_work.Count == MaxQueueLength)
+            {
+                return Task.FromException<T>(
+                    new TimeoutException("The disk is not responding: too many requests are queued.")
+                );
+            }
 
-        return await completion.Task.WaitAsync(timeout, _clock).ConfigureAwait(false);
+            // Task.WaitAsync would pass the result through the thread pool, also to a caller on the event loop.
+            var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var timer = _clock.CreateTimer(
+                _ => completion.TrySetException(new TimeoutException()),
+                state: null,
+                timeout,
+                Timeout.InfiniteTimeSpan
+            );
+            _work.Enqueue(() => Execute(operation, completion, timer));
+            Monitor.Pulse(_work);
+            return completion.Task;
+        }
     }
 
     /// <summary>
@@ -56,25 +68,18 @@ internal sealed class DiskThread : IDisposable
         }
     }
 
-    private static void Execute<T>(Func<T> operation, TaskCompletionSource<T> completion)
+    private static void Execute<T>(Func<T> operation, TaskCompletionSource<T> completion, ITimer timer)
     {
         try
         {
             completion.TrySetResult(operation());
         }
-        catch (IOException e)
-        {
-            completion.TrySetException(e);
-        }
-        catch (UnauthorizedAccessException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             completion.TrySetException(e);
         }
 
-        if (completion.Task.IsFaulted)
-        {
-            _ = completion.Task.Exception; // Mark the exception as observed, in case the caller has timed out.
-        }
+        timer.Dispose();
     }
 
     private void Run()
