@@ -1,6 +1,7 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
@@ -9,7 +10,13 @@ namespace HaAgent.Core.Effects;
 /// Runs the write probe at intervals and reports its results as events. The HA loop never waits for the probe.
 /// </summary>
 /// <param name="getView">Returns the view of the HA loop's last iteration, or null before the first one.</param>
-internal sealed partial class WriteProber(IPostgresServer postgres, Func<NodeView?> getView, LoopServices loop)
+/// <param name="alarmClock">The clock for the intervals. Its timers do not use the thread pool.</param>
+internal sealed partial class WriteProber(
+    IPostgresServer postgres,
+    Func<NodeView?> getView,
+    TimeProvider alarmClock,
+    LoopServices loop
+)
 {
     private const string Activity = "the write probe";
 
@@ -43,7 +50,8 @@ internal sealed partial class WriteProber(IPostgresServer postgres, Func<NodeVie
             }
 
             // Round up, because a timer has a resolution of one millisecond.
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(delay.TotalMilliseconds))), loop.Clock);
+            delay = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(delay.TotalMilliseconds)));
+            await new WakeUp().SleepAsync(alarmClock, Now + delay);
         }
     }
 

@@ -95,7 +95,7 @@ public sealed class HaLoop : IDisposable
             dependencies.Clock
         );
         _cycle = new Cycle(dependencies, handlers, executor, housekeepers, publisher, loop);
-        _writeProber = new WriteProber(dependencies.Postgres, () => _cycle.LastView, loop);
+        _writeProber = new WriteProber(dependencies.Postgres, () => _cycle.LastView, dependencies.AlarmClock, loop);
 
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
