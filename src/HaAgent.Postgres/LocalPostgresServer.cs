@@ -189,7 +189,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
         _monitor.ProbeAsync(deadline, cancellationToken);
 
-    public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.Run(() => _writeProbe.RunAsync(deadline));
+    public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => _writeProbe.RunAsync(deadline);
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));

@@ -8,10 +8,15 @@ namespace HaAgent.Postgres.Runtime;
 /// <summary>Implements <see cref="IPostgresServer.ProbeWritesAsync"/>.</summary>
 /// <remarks>
 /// A check that is pending at the end of a round counts as a fault only if nothing else shows progress. That is what
-/// distinguishes a hung server from an overloaded one. See docs/adr/0038-write-probe.md.
+/// distinguishes a hung server from an overloaded one. On an idle server, a <em>short round</em> comes first. It does
+/// not log in, and can only confirm that there is no fault. See docs/adr/0038-write-probe.md.
 /// </remarks>
 internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) : IDisposable
 {
+    /// <summary>The longest time between two full rounds on an idle server.</summary>
+    private static readonly TimeSpan MaxFullRoundInterval = TimeSpan.FromMinutes(1);
+
+    private readonly IdleServerDetector _idleServer = new();
     private readonly DiskWriteProbe _disk = new(context.DataDirectory, context.Clock);
     private readonly ConnectionProbe _connection = new(context.Connections, context.Clock);
 
@@ -23,10 +28,55 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     /// <summary>The postmaster's children from before the first of the unanswered connection attempts.</summary>
     private List<int>? _childrenBeforeLogin;
 
-    public async Task<WriteProbeResult> RunAsync(Instant deadline)
+    /// <summary>Until when a short round is sufficient. Zero if the last full round found anything unusual.</summary>
+    private Instant _shortRoundsUntil;
+
+    /// <summary>The system identifier if the disk must have room for the next WAL segment; otherwise null.</summary>
+    /// <remarks>
+    /// A running primary is exempt: it works until its last segment is full, and a checkpoint may recycle one first.
+    /// </remarks>
+    private string? ClusterThatNeedsNextSegment =>
+        context.Readings.Latest is { IsRunning: false } or { InRecovery: true }
+            ? (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier
+            : null;
+
+    /// <summary>Runs one round. Performs no I/O on the calling thread.</summary>
+    public async Task<WriteProbeResult> RunAsync(Instant deadline) =>
+        await PassesShortRoundAsync(deadline) ? default : await Task.Run(() => RunFullRoundAsync(deadline));
+
+    public void Dispose()
     {
+        _disk.Dispose();
+        _connection.Dispose();
+    }
+
+    private async Task<bool> PassesShortRoundAsync(Instant deadline)
+    {
+        var isIdle = _idleServer.Update(context.Readings.Latest.Sql) && context.Postmaster.Process == _probedProcess;
+        if (!isIdle || context.Now >= _shortRoundsUntil || monitor.PidFile is not { } pidFile)
+        {
+            return false;
+        }
+
+        // Leave most of the time to the full round.
+        var timeout = TaskWait.ClampTimeout((deadline - context.Now) / 10);
+        return await _disk.PassesAsync(
+            ClusterThatNeedsNextSegment,
+            () => PostmasterPing.Send(pidFile, timeout),
+            timeout
+        );
+    }
+
+    private async Task<WriteProbeResult> RunFullRoundAsync(Instant deadline)
+    {
+        _shortRoundsUntil = Instant.Zero;
         var diskCheck = CheckDiskAsync(deadline);
         var (server, disk) = (await CheckServerAsync(deadline), await diskCheck);
+        var hasPendingWork = _diskCheck is not null || _childrenBeforeLogin is not null || _lastAwaitedWal is not null;
+        if (server == WriteFault.None && disk == WriteFault.None && !hasPendingWork)
+        {
+            _shortRoundsUntil = context.Now + MaxFullRoundInterval;
+        }
 
         // While the probe's own write is pending, the disk explains why no WAL is flushed.
         var isExplainedByDisk = server == WriteFault.WalStalled && _diskCheck is not null;
@@ -36,20 +86,10 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         };
     }
 
-    public void Dispose()
-    {
-        _disk.Dispose();
-        _connection.Dispose();
-    }
-
     private async Task<WriteFault> CheckDiskAsync(Instant deadline)
     {
         var deviceWrites = _disk.CountDeviceWrites();
-
-        // A running primary is exempt: it works until its last segment is full, and a checkpoint may recycle one first.
-        var needsNextSegment = context.Readings.Latest is { IsRunning: false } or { InRecovery: true };
-        var systemIdentifier = (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
-        var check = _diskCheck ??= _disk.CheckAsync(needsNextSegment ? systemIdentifier : null);
+        var check = _diskCheck ??= _disk.CheckAsync(ClusterThatNeedsNextSegment);
         await TaskWait.WaitForAnyAsync(context.Clock, deadline - context.Now, CancellationToken.None, check);
         if (check.IsCompleted)
         {

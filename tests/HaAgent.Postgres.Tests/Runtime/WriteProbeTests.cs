@@ -53,6 +53,40 @@ public class WriteProbeTests
         Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
     }
 
+    [Theory]
+    [Slow]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ConnectsWithoutLogin_OnlyWhileServerIsIdle(bool hasUnixSocket)
+    {
+        await using var a = await StartLoggingConnectionsAsync(hasUnixSocket);
+
+        var lines = await WaitForShortRoundAsync(a);
+        Assert.Contains("connection received", Assert.Single(lines), StringComparison.Ordinal);
+
+        await using var source = NpgsqlDataSource.Create(
+            $"Host=127.0.0.1;Port={a.Options.Port};Username=postgres;Password={a.Options.Superuser.Password}"
+        );
+        await using var write = source.CreateCommand("CREATE TABLE t()");
+        await write.ExecuteNonQueryAsync(TestServer.Cancellation);
+        await a.ProbeAsync();
+        Assert.Contains(await RunRoundAsync(a), IsLogin);
+    }
+
+    [Fact]
+    [Slow]
+    public async Task ReportsNoResponseInFirstRound_WhenIdlePostmasterIsStopped()
+    {
+        await using var a = await StartLoggingConnectionsAsync(hasUnixSocket: true);
+        await WaitForShortRoundAsync(a);
+
+        await WhileSuspendedAsync(a.Pid, async () =>
+            Assert.Equal(WriteFault.NoResponse, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server)
+        );
+
+        Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+    }
+
     [Fact]
     public async Task Succeeds_WhilePostmasterIsTooBusyToRespond()
     {
@@ -133,6 +167,46 @@ public class WriteProbeTests
             Assert.Contains("the checkpointer has made no progress", result.Detail, StringComparison.Ordinal);
         });
     }
+
+    private static Task<TestServer> StartLoggingConnectionsAsync(bool hasUnixSocket) =>
+        TestServer.StartPrimaryAsync(change: configuration =>
+        {
+            var parameters = configuration["postgresql"]!["parameters"]!;
+            parameters["log_connections"] = true;
+            parameters["autovacuum"] = false;
+            if (!hasUnixSocket)
+            {
+                parameters["unix_socket_directories"] = "";
+            }
+        });
+
+    /// <summary>Runs rounds until one does not log in, and returns the lines that the server logged for it.</summary>
+    private static async Task<string[]> WaitForShortRoundAsync(TestServer server)
+    {
+        string[] lines = [];
+        await Eventually.HoldsAsync(
+            "a round does not log in",
+            TestServer.WaitTimeout,
+            async () =>
+            {
+                await server.ProbeAsync();
+                lines = await RunRoundAsync(server);
+                return !lines.Any(IsLogin);
+            },
+            TestServer.Cancellation
+        );
+        return lines;
+    }
+
+    /// <summary>Runs a round that must find no fault, and returns the lines that the server logged for it.</summary>
+    private static async Task<string[]> RunRoundAsync(TestServer server)
+    {
+        var before = await File.ReadAllLinesAsync(server.Options.PostmasterLog, TestServer.Cancellation);
+        Assert.Equal(default, await server.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+        return (await File.ReadAllLinesAsync(server.Options.PostmasterLog, TestServer.Cancellation))[before.Length..];
+    }
+
+    private static bool IsLogin(string line) => line.Contains("connection authorized", StringComparison.Ordinal);
 
     private static async Task WhileSuspendedAsync(int pid, Func<Task> action)
     {

@@ -1,0 +1,55 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Postgres.Control;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>Checks, without logging in, that the postmaster accepts a connection and starts a backend.</summary>
+/// <remarks>
+/// The client sends no data and closes its side of the connection. The backend then exits without logging an error, so
+/// the check depends on neither <c>pg_hba.conf</c> nor the TLS settings.
+/// </remarks>
+internal static class PostmasterPing
+{
+    /// <summary>Opens a connection, and blocks until the backend has closed it.</summary>
+    /// <param name="timeout">The limit for connecting, and again for the backend's exit.</param>
+    /// <returns>False after a timeout or an error, and if the PID file has no usable address.</returns>
+    public static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)
+    {
+        if (GetEndpoint(pidFile) is not { } endpoint)
+        {
+            return false;
+        }
+
+        try
+        {
+            using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+            socket.SendTimeout = socket.ReceiveTimeout = Math.Max(1, (int)timeout.TotalMilliseconds);
+            socket.Connect(endpoint);
+            socket.Shutdown(SocketShutdown.Send);
+
+            // A postmaster that cannot fork sends an error message.
+            return socket.Receive(stackalloc byte[1]) == 0;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    /// <remarks>Host names are not resolved, because that could block for much longer than the timeout.</remarks>
+    private static EndPoint? GetEndpoint(PostmasterPidFile pidFile)
+    {
+        const int MaxSocketPathBytes = 107;
+        var socketPath = $"{pidFile.SocketDirectory}/.s.PGSQL.{pidFile.Port}";
+        if (pidFile.SocketDirectory.StartsWith('/') && Encoding.UTF8.GetByteCount(socketPath) <= MaxSocketPathBytes)
+        {
+            return new UnixDomainSocketEndPoint(socketPath);
+        }
+
+        // Linux routes a connection to 0.0.0.0 or :: to the loopback address.
+        var host = pidFile.ListenAddress is "*" or "localhost" ? "127.0.0.1" : pidFile.ListenAddress;
+        return IPAddress.TryParse(host, out var address) ? new IPEndPoint(address, pidFile.Port) : null;
+    }
+}
