@@ -23,7 +23,7 @@ internal sealed class AgentProcessService(
     public static async Task<int> RunAsync(AgentComposition agent, OperatorSignals signals, ILoggerFactory log)
     {
         // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
-        var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(log);
         // Do not limit the shutdown time, because PostgreSQL's shutdown checkpoint can take a long time.
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
