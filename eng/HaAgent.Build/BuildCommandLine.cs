@@ -232,7 +232,7 @@ internal static class BuildCommandLine
             """
             Compare the resource use of an idle cluster with that of Patroni.
               --ours       omit Patroni
-              --minutes N  leave the clusters idle for N minutes instead of 2
+              --minutes N  measure each kind of load for N minutes instead of 2
               --dcs NAME   use etcd (default) or consul
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """

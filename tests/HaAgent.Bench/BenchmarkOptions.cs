@@ -20,7 +20,7 @@ internal sealed record BenchmarkOptions(string Benchmark)
           --ours       Measure only HaAgent, without Patroni.
           --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
           --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
-          --minutes N  Measure idle resource usage for N minutes (default 2).
+          --minutes N  Measure for N minutes each while idle, with health checks, and with writes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
           --dcs LIST   Use etcd (default) or consul. The failover benchmark also accepts etcd,consul.
           --baseline DIR

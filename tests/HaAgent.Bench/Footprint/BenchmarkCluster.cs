@@ -90,8 +90,8 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
                 .Select(p => p.Pid),
         ];
 
-    public string GetLeaderUrl(string path) =>
-        string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Leader.Configuration.RestPort}{path}");
+    public static string GetUrl(TestNode node, string path) =>
+        string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{node.Configuration.RestPort}{path}");
 
     /// <summary>Runs the <c>list</c> command and returns the time from its start to its exit.</summary>
     public async Task<TimeSpan> MeasureListCommandAsync() =>

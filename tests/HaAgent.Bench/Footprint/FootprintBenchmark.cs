@@ -19,10 +19,11 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
         $"Each cluster has three nodes on this machine, PostgreSQL {PostgresInstallation.Major} and {clusters[0].DcsDescription}, with loop_wait=10 and ttl=30.",
         "The lease guard is a second process that HaAgent runs on each node. Patroni has no such process.",
         "A DCS call is an HTTP request to Consul, a unary gRPC call to etcd, or one message on a gRPC stream, such as a lease renewal.",
+        ClientLoad.Description,
     ];
 
     /// <summary>Starts a cluster for each agent and runs all measurements.</summary>
-    /// <param name="idleTime">How long to measure the idle clusters.</param>
+    /// <param name="idleTime">How long to measure the idle clusters, and each kind of client load.</param>
     public static async Task<BenchmarkReport> RunAsync(
         MeasuredAgent haAgent,
         MeasuredAgent? patroni,
@@ -49,6 +50,14 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
             )
         );
         await MeasureIdleUsageAsync(idleTime);
+        Console.WriteLine("Measuring CPU time with health checks, and then also with writes, for as long each.");
+        foreach (var withWrites in (bool[])[false, true])
+        {
+            await Task.WhenAll(
+                clusters.Select(cluster => ClientLoad.MeasureAsync(cluster, withWrites, idleTime, cancellationToken))
+            );
+        }
+
         Console.WriteLine("Measuring response times.");
         _notes.AddRange(await RestBenchmark.MeasureAsync(clusters, cancellationToken));
         await MeasureListCommandAsync();

@@ -31,7 +31,8 @@ internal static class RestBenchmark
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var cluster = clusters[run % clusters.Count];
-                loads.Add((cluster, await HttpLoadResult.RunAsync(cluster.GetLeaderUrl(path), Connections, Seconds)));
+                var url = BenchmarkCluster.GetUrl(cluster.Leader, path);
+                loads.Add((cluster, await HttpLoadResult.RunAsync(url, Connections, Seconds)));
             }
 
             foreach (var rounds in loads.GroupBy(load => load.Cluster, load => load.Load))
