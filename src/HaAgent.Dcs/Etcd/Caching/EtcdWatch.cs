@@ -17,7 +17,7 @@ namespace HaAgent.Dcs.Etcd.Caching;
 internal sealed class EtcdWatch : IAsyncDisposable
 {
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
-    private static readonly TimeSpan MinStallCheckInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StallCheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancellationTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
@@ -175,16 +175,15 @@ internal sealed class EtcdWatch : IAsyncDisposable
         var running = session.RunAsync(sessionCancellation);
         var startedAt = _connection.Now;
         var isCanceled = false;
-        while (true)
+        while (
+            await Task.WhenAny(
+                running,
+                Task.Delay(isCanceled ? CancellationTimeout : StallCheckInterval, _clock, CancellationToken.None)
+            ) != running
+        )
         {
-            var delay = isCanceled ? CancellationTimeout : GetStallCheckDelay(GetLastProgress());
-            if (await Task.WhenAny(running, Task.Delay(delay, _clock, CancellationToken.None)) == running)
-            {
-                break;
-            }
-
             // The session counts as stuck if it has made no progress for MaxCacheAge.
-            if (!sessionCancellation.IsCancellationRequested && IsFresh(GetLastProgress()))
+            if (!sessionCancellation.IsCancellationRequested && IsFresh(Instant.Max(startedAt, session.LastProgressAt)))
             {
                 continue;
             }
@@ -228,15 +227,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         {
             sessionCancellation.Dispose();
         }
-
-        Instant GetLastProgress() => Instant.Max(startedAt, session.LastProgressAt);
     }
-
-    /// <summary>Returns how long it takes at least until a session can count as stuck.</summary>
-    private TimeSpan GetStallCheckDelay(Instant lastProgressAt) =>
-        Instant
-            .Max(lastProgressAt + _connection.Timing.MaxCacheAge, _connection.Now + MinStallCheckInterval)
-            .DelayFrom(_connection.Now);
 
     private void RaiseIfAvailabilityChanged()
     {
