@@ -44,21 +44,6 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
     public Task<WriteFault> CheckAsync(string? systemIdentifier) =>
         _thread.RunAsync(() => Check(systemIdentifier), Timeout.InfiniteTimeSpan);
 
-    /// <summary>Runs a check, and after its success another blocking check on the same thread.</summary>
-    /// <param name="systemIdentifier">As for <see cref="CheckAsync"/>.</param>
-    /// <returns>True if both checks have succeeded within the timeout.</returns>
-    public async Task<bool> PassesAsync(string? systemIdentifier, Func<bool> nextCheck, TimeSpan timeout)
-    {
-        try
-        {
-            return await _thread.RunAsync(() => Check(systemIdentifier) == WriteFault.None && nextCheck(), timeout);
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>
     /// Returns how many writes of any process the block device under test has completed. Returns null if the file
     /// system has no single block device, as with NFS, ZFS and Btrfs.

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Runtime;
 
@@ -10,12 +11,28 @@ namespace HaAgent.Postgres.Runtime;
 /// The client sends no data and closes its side of the connection. The backend then exits without logging an error, so
 /// the check depends on neither <c>pg_hba.conf</c> nor the TLS settings.
 /// </remarks>
-internal static class PostmasterPing
+internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
 {
-    /// <summary>Opens a connection, and blocks until the backend has closed it.</summary>
-    /// <param name="timeout">The limit for connecting, and again for the backend's exit.</param>
+    // Blocking calls cost less CPU time than asynchronous ones, and the socket file may be on a hung disk.
+    private readonly DiskThread _thread = new(clock);
+
+    /// <summary>Opens a connection, and waits until the backend has closed it.</summary>
     /// <returns>False after a timeout or an error, and if the PID file has no usable address.</returns>
-    public static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)
+    public async Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout)
+    {
+        try
+        {
+            return await _thread.RunAsync(() => Send(pidFile, timeout), timeout);
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    public void Dispose() => _thread.Dispose();
+
+    private static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)
     {
         if (GetEndpoint(pidFile) is not { } endpoint)
         {

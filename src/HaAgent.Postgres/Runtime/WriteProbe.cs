@@ -17,6 +17,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private static readonly TimeSpan MaxFullRoundInterval = TimeSpan.FromMinutes(1);
 
     private readonly IdleServerDetector _idleServer = new();
+    private readonly PostmasterPing _ping = new(context.Clock);
     private readonly DiskWriteProbe _disk = new(context.DataDirectory, context.Clock);
     private readonly ConnectionProbe _connection = new(context.Connections, context.Clock);
 
@@ -46,6 +47,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
     public void Dispose()
     {
+        _ping.Dispose();
         _disk.Dispose();
         _connection.Dispose();
     }
@@ -58,13 +60,22 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             return false;
         }
 
-        // Leave most of the time to the full round.
-        var timeout = TaskWait.ClampTimeout((deadline - context.Now) / 10);
-        return await _disk.PassesAsync(
-            ClusterThatNeedsNextSegment,
-            () => PostmasterPing.Send(pidFile, timeout),
-            timeout
-        );
+        // Leave most of the time to the full round, which takes over the disk check.
+        var shortDeadline = context.Now + ((deadline - context.Now) / 10);
+        var check = _diskCheck = _disk.CheckAsync(ClusterThatNeedsNextSegment);
+        var hasResponded = await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(shortDeadline - context.Now));
+        if (!check.IsCompleted)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, shortDeadline - context.Now, CancellationToken.None, check);
+        }
+
+        if (!hasResponded || !check.IsCompleted || await check != WriteFault.None)
+        {
+            return false;
+        }
+
+        _diskCheck = null;
+        return true;
     }
 
     private async Task<WriteProbeResult> RunFullRoundAsync(Instant deadline)

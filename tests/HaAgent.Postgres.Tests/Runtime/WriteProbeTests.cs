@@ -143,9 +143,16 @@ public class WriteProbeTests
         await WhileSuspendedAsync(holder.ProcessID, () =>
         {
             blocked = a.QueryAsync("INSERT INTO t DEFAULT VALUES");
-            return Eventually.HoldsAsync("the probe reports the stall", TestServer.WaitTimeout, async () =>
-                (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server == WriteFault.WalStalled
-            );
+
+            // After 5 s, the constant WAL position makes the server appear idle.
+            var idleAt = TestServer.DeadlineIn(7);
+            return Eventually.HoldsAsync("the probe still reports the stall", TestServer.WaitTimeout, async () =>
+            {
+                var reading = await a.Server.ProbeAsync(TestServer.DeadlineIn(1), TestServer.Cancellation);
+                var result = await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1));
+                return result.Server == WriteFault.WalStalled
+                    && (reading.Sql as SqlReading.Answered)?.QueriedAt >= idleAt;
+            });
         });
 
         await Task.WhenAll(committing, blocked);
