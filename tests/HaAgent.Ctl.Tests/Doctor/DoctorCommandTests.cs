@@ -292,7 +292,7 @@ public class DoctorCommandTests
         var response = "HTTP/1.1 500 x\r\nContent-Length: 0\r\n\r\n"u8.ToArray();
         await first.SendAsync(response, deadline.Token);
         await second.SendAsync(response, deadline.Token);
-        Assert.Contains("members n2: the agent does not respond", (await run).ToString(), Ordinal);
+        Assert.Contains("members n2: the agent does not respond: HTTP status 500", (await run).ToString(), Ordinal);
     }
 
     [Fact]
