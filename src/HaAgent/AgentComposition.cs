@@ -52,6 +52,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     /// <summary>When to release the memory that the startup has used. By then the server usually runs.</summary>
     private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(20);
+
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
     private static readonly TimeoutClock AdapterClock = new();
 
