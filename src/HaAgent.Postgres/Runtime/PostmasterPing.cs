@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Runtime;
 
@@ -58,11 +58,10 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
     /// <remarks>Host names are not resolved, because that could block for much longer than the timeout.</remarks>
     private static EndPoint? GetEndpoint(PostmasterPidFile pidFile)
     {
-        const int MaxSocketPathBytes = 107;
-        var socketPath = $"{pidFile.SocketDirectory}/.s.PGSQL.{pidFile.Port}";
-        if (pidFile.SocketDirectory.StartsWith('/') && Encoding.UTF8.GetByteCount(socketPath) <= MaxSocketPathBytes)
+        var directory = pidFile.SocketDirectory;
+        if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, pidFile.Port))
         {
-            return new UnixDomainSocketEndPoint(socketPath);
+            return new UnixDomainSocketEndPoint($"{directory}/.s.PGSQL.{pidFile.Port}");
         }
 
         // Linux routes a connection to 0.0.0.0 or :: to the loopback address.

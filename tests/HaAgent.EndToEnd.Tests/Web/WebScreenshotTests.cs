@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 using PuppeteerSharp;
 
 namespace HaAgent.EndToEnd.Tests.Web;
@@ -57,10 +56,7 @@ public sealed class WebScreenshotTests : ClusterTestBase
 
     private static async Task CauseLagAsync(BrowserPage browser, TestNode leader, TestNode standby)
     {
-        var startup = standby
-            .GetPostgresProcesses()
-            .Single(process => process.Title.Contains(": startup", StringComparison.Ordinal));
-        LinuxProcesses.Send(startup.Pid, Signal.Stop);
+        using var startup = SuspendedProcess.SuspendStartup(standby);
         for (var step = 0; step < 8; step++)
         {
             var legend = await browser.GetTextAsync("#lag .legend");
@@ -69,8 +65,6 @@ public sealed class WebScreenshotTests : ClusterTestBase
                 await browser.GetTextAsync("#lag .legend") != legend
             );
         }
-
-        LinuxProcesses.Send(startup.Pid, Signal.Continue);
     }
 
     /// <summary>Saves the part of the page above the events.</summary>
