@@ -6,7 +6,7 @@ namespace HaAgent.Postgres.Runtime;
 /// <summary>Detects a server that answers queries, and neither writes nor receives WAL.</summary>
 internal sealed class IdleServerDetector
 {
-    /// <summary>How far apart two readings with the same WAL position must be.</summary>
+    /// <summary>How long the WAL position must be unchanged, by the times of the status queries.</summary>
     private static readonly TimeSpan MinIdleTime = TimeSpan.FromSeconds(5);
 
     private SqlReading.Answered? _firstAtPosition;

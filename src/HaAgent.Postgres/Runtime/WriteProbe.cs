@@ -29,7 +29,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     /// <summary>The postmaster's children from before the first of the unanswered connection attempts.</summary>
     private List<int>? _childrenBeforeLogin;
 
-    /// <summary>Until when a short round is sufficient. Zero if the last full round found anything unusual.</summary>
+    /// <summary>When the next full round is due. Zero if the last one found a fault or a pending check.</summary>
     private Instant _shortRoundsUntil;
 
     /// <summary>The system identifier if the disk must have room for the next WAL segment; otherwise null.</summary>
@@ -60,7 +60,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             return false;
         }
 
-        // Leave most of the time to the full round, which takes over the disk check.
+        // Use a tenth of the time. If this round fails, the full round waits for the same disk write.
         var shortDeadline = context.Now + ((deadline - context.Now) / 10);
         var check = _diskCheck = _disk.CheckAsync(ClusterThatNeedsNextSegment);
         var hasResponded = await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(shortDeadline - context.Now));

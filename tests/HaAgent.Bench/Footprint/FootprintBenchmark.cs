@@ -50,7 +50,7 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
             )
         );
         await MeasureIdleUsageAsync(idleTime);
-        Console.WriteLine("Measuring CPU time with health checks, and then also with writes, for as long each.");
+        Console.WriteLine("Measuring CPU time with health checks, and then with health checks and writes.");
         foreach (var withWrites in (bool[])[false, true])
         {
             await Task.WhenAll(

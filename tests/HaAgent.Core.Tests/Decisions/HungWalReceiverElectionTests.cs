@@ -11,7 +11,7 @@ namespace HaAgent.Core.Tests.Decisions;
 public class HungWalReceiverElectionTests
 {
     [Fact]
-    public void IgnoresHungReceiverOfPeer_WhenCandidateCannotStreamEither() =>
+    public void IgnoresHungReceiverOfPeer_WhenCandidateDoesNotStream() =>
         Candidate("a", ReplicationState.None, isPeerHung: true)
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
