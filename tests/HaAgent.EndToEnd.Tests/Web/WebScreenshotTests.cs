@@ -17,8 +17,8 @@ public sealed class WebScreenshotTests : ClusterTestBase
         var oldLeader = await StartAsync(CreateOptions());
         var leader = (await WaitForSyncStandbysAsync(1))[0];
         await browser.OpenAsync(leader.Configuration.WebUrl!);
-        await browser.Page.ClickAsync("#lag .choice button");
         await browser.WaitForTextAsync("#health", "Healthy");
+        await browser.Page.Locator("#lag .choice button").ClickAsync();
 
         oldLeader.KillPostgres();
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
