@@ -16,6 +16,17 @@ public sealed class SharedSecureConsul : SharedServer<ConsulServers>, IAsyncLife
 
     public TestCertificates Certificates { get; }
 
+    /// <summary>Returns the <c>consul</c> section of a member that uses this server with an ACL token.</summary>
+    public JsonObject CreateSection(string token) =>
+        new()
+        {
+            ["url"] = Value.Members[0].ClientUrl,
+            ["cacert"] = Certificates.CaCertificate,
+            ["cert"] = Certificates.ClientCertificateWithKey,
+            ["dc"] = "east",
+            ["token"] = token,
+        };
+
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
@@ -48,7 +59,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
             key_prefix "service/{{Scope}}/" { policy = "write" }
             session "{{consul.Value.Members[0].Name}}" { policy = "write" }
             """;
-        var a = Start("a", Section((await consul.Value.CreateTokenAsync(rules)).Secret));
+        var a = Start("a", consul.CreateSection((await consul.Value.CreateTokenAsync(rules)).Secret));
 
         Assert.Null(await a.Dcs.FindAccessProblemAsync(ProbeTimeout, Cancellation));
         Assert.Empty(await consul.Value.ReadAllAsync(GetPath("")));
@@ -66,7 +77,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
     [InlineData("token", null, "write access to the cluster's keys (key_prefix)")]
     public async Task ExplainsFailure_WhenSettingIsWrong(string setting, string? value, string expected)
     {
-        var section = Section(ConsulAdminApi.ManagementToken);
+        var section = consul.CreateSection(ConsulAdminApi.ManagementToken);
         section[setting] = value;
         var a = Start("a", section);
 
@@ -95,7 +106,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
         var policy = new JsonObject { ["Name"] = Scope, ["Rules"] = ConsulServers.MemberRules };
         var policyId = (string)(await consul.Value.Api.PutAsync("acl/policy", policy.ToJsonString()))!["ID"]!;
         var token = await consul.Value.Api.PutAsync("acl/token", $$"""{"Policies":[{"ID":"{{policyId}}"}]}""");
-        var a = Start("a", Section((string)token!["SecretID"]!));
+        var a = Start("a", consul.CreateSection((string)token!["SecretID"]!));
         await consul.Value.WriteAsync(GetPath("sync"), "{}");
         await consul.Value.WriteAsync(GetPath("members/b"), "{}");
         await a.LeadAsync();
@@ -116,7 +127,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
     [InlineData(KeysOnly, WriteOutcome.Written, "session_prefix")]
     public async Task NamesMissingPermission(string rules, WriteOutcome writeOutcome, string expected)
     {
-        var a = Start("a", Section((await consul.Value.CreateTokenAsync(rules)).Secret));
+        var a = Start("a", consul.CreateSection((await consul.Value.CreateTokenAsync(rules)).Secret));
 
         Assert.IsType<DcsReading.Available>(await a.ReadFreshAsync());
         Assert.Equal(writeOutcome, await a.WriteAsync(DcsRecord.Config, "{}"));
@@ -129,7 +140,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
     public async Task KeepsLock_WhenRevokedTokenIsReplacedByReload()
     {
         var token = await consul.Value.CreateTokenAsync();
-        var a = Start("a", Section(token.Secret));
+        var a = Start("a", consul.CreateSection(token.Secret));
         var held = await a.LeadAsync();
 
         await consul.Value.RevokeTokenAsync(token);
@@ -145,7 +156,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
     public async Task KeepsPreviousToken_UntilConsulRejectsIt()
     {
         var (previous, secret) = (await consul.Value.CreateTokenAsync(), Guid.NewGuid().ToString());
-        var a = Start("a", Section(previous.Secret));
+        var a = Start("a", consul.CreateSection(previous.Secret));
         await a.LeadAsync();
 
         await ReloadAsync(a, secret);
@@ -159,15 +170,8 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
     }
 
     private Task ReloadAsync(ConsulTestAgent agent, string token) =>
-        agent.Dcs.ReloadAsync(DcsFactory.Create("consul", Section(token), Scope, "service", "a"), Cancellation);
-
-    private JsonObject Section(string token) =>
-        new()
-        {
-            ["url"] = consul.Value.Members[0].ClientUrl,
-            ["cacert"] = consul.Certificates.CaCertificate,
-            ["cert"] = consul.Certificates.ClientCertificateWithKey,
-            ["dc"] = "east",
-            ["token"] = token,
-        };
+        agent.Dcs.ReloadAsync(
+            DcsFactory.Create("consul", consul.CreateSection(token), Scope, "service", "a"),
+            Cancellation
+        );
 }

@@ -21,6 +21,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<ConsulError, Instant> _rejectionsLoggedAt = new();
+    private readonly Lock _tokenLock = new();
     private volatile CacheTiming _timing = timing;
     private volatile ConsulError? _lastError;
     private ConsulOptions? _unverifiedOptions;
@@ -42,6 +43,9 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
     /// <summary>The host and the port of the Consul agent, for messages.</summary>
     public string Address => Client.Options.Address.Authority;
+
+    /// <summary>The ACL token of the next request. It can change while other requests are in flight.</summary>
+    public ConsulToken? Token => Client.Options.Token;
 
     public CacheTiming Timing
     {
@@ -82,6 +86,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         ConsulError? previous = null;
         while (true)
         {
+            var token = Token;
             var result = await attempt();
             if (!result.HasFailed)
             {
@@ -91,7 +96,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
             // The last attempt often has only a fraction of the usual timeout, so its failure says little.
             var isCutShort = result.Error.Kind == ConsulErrorKind.TimedOut && Now + InitialBackoff >= call.Deadline;
             var error = isCutShort ? previous ?? result.Error : result.Error;
-            var hasNewToken = RecordFailure(error);
+            var hasNewToken = RecordFailure(error, token);
             if (error.Kind != ConsulErrorKind.Outdated && !error.IsPermanent)
             {
                 Failed?.Invoke();
@@ -109,16 +114,16 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     }
 
     /// <summary>Records a failed attempt, and logs a permanent error unless it was logged recently.</summary>
+    /// <param name="token">The <see cref="Token"/> at the start of the attempt.</param>
     /// <returns>Whether the client has switched to another token, with which a retry may succeed.</returns>
-    public bool RecordFailure(ConsulError error)
+    public bool RecordFailure(ConsulError error, ConsulToken? token)
     {
-        _lastError = error;
-        if (error.Kind == ConsulErrorKind.Denied && Interlocked.Exchange(ref _unverifiedOptions, null) is { } reloaded)
+        if (error.Kind == ConsulErrorKind.Denied && TryReplaceToken(token))
         {
-            UseToken(reloaded);
             return true;
         }
 
+        _lastError = error;
         var wasLogged = _rejectionsLoggedAt.TryGetValue(error, out var loggedAt) && Now - loggedAt < ReminderInterval;
         if (error.IsPermanent && !wasLogged)
         {
@@ -136,29 +141,53 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     /// </param>
     public async Task ReloadAsync(ConsulOptions reloaded, Func<ConsulOptions, Task<ConsulError?>> verify)
     {
-        var token = Client.Options.Token;
         var next = Client.Options.WithReloaded(reloaded);
-        Volatile.Write(ref _unverifiedOptions, null);
-        Client.Options = next with { Token = token };
-        if (next.Token == token)
+        lock (_tokenLock)
+        {
+            _unverifiedOptions = null;
+            Client.Options = next with { Token = Token };
+        }
+
+        if (next.Token == Token)
         {
             return;
         }
 
-        if (await verify(next) is { } error)
+        var error = await verify(next);
+        lock (_tokenLock)
         {
-            Volatile.Write(ref _unverifiedOptions, next);
-            ConsulLog.NewTokenUnverified(log, error.Message);
-            return;
+            if (error is null)
+            {
+                UseToken(next);
+                return;
+            }
+
+            _unverifiedOptions = next;
         }
 
-        UseToken(next);
+        ConsulLog.NewTokenUnverified(log, error.Message);
     }
 
     public void Dispose() => Client.Dispose();
 
+    /// <summary>Switches to the unverified token, if there is one and Consul has denied the current token.</summary>
+    /// <returns>Whether the denied token is no longer in use. A concurrent request may have replaced it.</returns>
+    private bool TryReplaceToken(ConsulToken? denied)
+    {
+        lock (_tokenLock)
+        {
+            if (Token == denied && _unverifiedOptions is { } reloaded)
+            {
+                UseToken(reloaded);
+            }
+
+            return Token != denied;
+        }
+    }
+
     private void UseToken(ConsulOptions reloaded)
     {
+        _unverifiedOptions = null;
         Client.Options = reloaded;
         _rejectionsLoggedAt.Clear();
         ConsulLog.NewTokenInUse(log);

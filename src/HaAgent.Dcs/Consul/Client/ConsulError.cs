@@ -29,7 +29,7 @@ internal enum ConsulErrorKind
     /// <summary>Consul does not accept the request, for example because it is too large.</summary>
     Rejected,
 
-    /// <summary>Consul works, but a key or the session has changed since it was read.</summary>
+    /// <summary>Consul works, but a key, the session or the token has changed during the attempt.</summary>
     Outdated,
 }
 

@@ -1,4 +1,5 @@
 using HaAgent.Core.Model;
+using HaAgent.Dcs.Consul.Options;
 
 namespace HaAgent.Dcs.Consul.Client;
 
@@ -25,7 +26,8 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
     private Instant? _failingSince;
     private Instant? _reportedAt;
 
-    public async Task RecordFailureAsync(ConsulError error, CancellationToken cancellationToken)
+    /// <param name="token">The ACL token at the start of the failed read.</param>
+    public async Task RecordFailureAsync(ConsulError error, ConsulToken? token, CancellationToken cancellationToken)
     {
         var since = _failingSince ??= connection.Now;
         if (error.Kind == ConsulErrorKind.TimedOut)
@@ -34,7 +36,7 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
         }
 
         // The connection logs a permanent error itself.
-        connection.RecordFailure(error);
+        connection.RecordFailure(error, token);
         var duration = connection.Now - since;
         if (error.IsPermanent || duration < MinDuration)
         {

@@ -18,6 +18,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     private const double MaxWaitJitter = 1.0 / 16;
 
     private static readonly ConsulError Restored = ConsulError.Outdated("Consul was restored during the request");
+    private static readonly ConsulError TokenChanged = ConsulError.Outdated("the ACL token changed during the request");
 
     private readonly string _prefix = connection.Client.Options.Keys.Prefix.TrimStart('/');
     private readonly NodeName _self = connection.Client.Options.Self;
@@ -68,14 +69,14 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// <returns>A listing that contains every write that was committed before this call.</returns>
     public async Task<ConsulResult<ConsulListing>> RefreshAsync(ConsulCall call)
     {
-        var (basis, sentAt) = (Cache.Current, connection.Now);
-        var read = await ParseListingAsync(await connection.SendAsync(CreateRead("&consistent"), call), basis, call);
+        var start = StartRequest();
+        var read = await ParseListingAsync(await connection.SendAsync(CreateRead("&consistent"), call), start, call);
         if (read.HasFailed)
         {
             return read;
         }
 
-        return Cache.ApplyLinearizable(read.Value, basis, sentAt) ? Cache.Current : Restored;
+        return Cache.ApplyLinearizable(read.Value, start.Basis, start.SentAt) ? Cache.Current : Restored;
     }
 
     /// <summary>Waits for a change of the keys with a blocking query, in the configured consistency mode.</summary>
@@ -85,7 +86,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// </returns>
     public async Task<ConsulResult<bool>> WaitForChangeAsync(TimeSpan maxWait, CancellationToken cancellationToken)
     {
-        var (basis, sentAt) = (Cache.Current, connection.Now);
+        var start = StartRequest();
         var consistency = connection.Client.Options.Consistency;
         var mode = consistency switch
         {
@@ -95,7 +96,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         };
 
         // Consul treats an index of zero as "do not wait", and a wait of zero as five minutes.
-        var index = Math.Max(1, basis.Index);
+        var index = Math.Max(1, start.Basis.Index);
         var waitMs = Math.Max(1, (long)(maxWait.TotalMilliseconds / (1 + MaxWaitJitter)));
         var request = CreateRead(string.Create(CultureInfo.InvariantCulture, $"{mode}&index={index}&wait={waitMs}ms"));
         var reply = await connection.Client.SendAsync(request, maxWait + connection.RequestTimeout, cancellationToken);
@@ -105,15 +106,15 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         }
 
         var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
-        var read = await ParseListingAsync(reply, basis, call);
+        var read = await ParseListingAsync(reply, start, call);
         if (read.HasFailed)
         {
             return read.Error;
         }
 
         return consistency == ConsulConsistency.Consistent
-            ? Cache.ApplyLinearizable(read.Value, basis, sentAt)
-            : Cache.ApplyStale(read.Value, basis);
+            ? Cache.ApplyLinearizable(read.Value, start.Basis, start.SentAt)
+            : Cache.ApplyStale(read.Value, start.Basis);
     }
 
     /// <summary>
@@ -121,7 +122,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// </summary>
     public async Task<ConsulResult<ConsulCommit>> CommitAsync(ConsulTransaction transaction, ConsulCall call)
     {
-        var (basis, sentAt) = (Cache.Current, connection.Now);
+        var start = StartRequest();
         var commit = ConsulCommit.From(await connection.SendAsync(transaction.ToRequest(), call));
         if (commit.HasFailed || !commit.Value.IsApplied)
         {
@@ -129,7 +130,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         }
 
         var error = transaction.WritesKey
-            ? await ApplyResultsAsync(transaction, commit.Value, basis, sentAt, call)
+            ? await ApplyResultsAsync(transaction, commit.Value, start, call)
             : (await RefreshAsync(call)).Error;
         return error is null ? commit : ConsulError.Outdated($"the keys could not be read after a write: {error}");
     }
@@ -208,6 +209,8 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// <remarks>Consul requires the permission to write a key for the check that the key does not exist.</remarks>
     public ConsulRequest CreateWriteProbe() => CreateProbe([], DcsVersion.Absent);
 
+    private RequestStart StartRequest() => new(Cache.Current, connection.Now, connection.Token);
+
     private ConsulRequest CreateRead(string parameters) => CreateRequest(_prefix, $"recurse{parameters}");
 
     private static ConsulRequest CreateRequest(string prefix, string query)
@@ -234,7 +237,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
 
     private async Task<ConsulResult<ConsulListing>> ParseListingAsync(
         ConsulReply reply,
-        ConsulListing basis,
+        RequestStart start,
         ConsulCall call
     )
     {
@@ -252,14 +255,15 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         }
 
         var read = ConsulListing.Create(index, entries.Value, _prefix);
-        return await CheckNoKeyIsHiddenAsync(read, basis.Entries.Keys, call) is { } error ? error : read;
+        return await CheckNoKeyIsHiddenAsync(read, start.Basis.Entries.Keys, start.Token, call) is { } error
+            ? error
+            : read;
     }
 
     private async Task<ConsulError?> ApplyResultsAsync(
         ConsulTransaction transaction,
         ConsulCommit commit,
-        ConsulListing basis,
-        Instant sentAt,
+        RequestStart start,
         ConsulCall call
     )
     {
@@ -269,8 +273,9 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             return ConsulError.NotConsul;
         }
 
-        return await CheckNoKeyIsHiddenAsync(read, basis.Entries.Keys.Except(transaction.Deleted), call)
-            ?? (Cache.ApplyLinearizable(read, basis, sentAt) ? null : Restored);
+        var expectedNames = start.Basis.Entries.Keys.Except(transaction.Deleted);
+        return await CheckNoKeyIsHiddenAsync(read, expectedNames, start.Token, call)
+            ?? (Cache.ApplyLinearizable(read, start.Basis, start.SentAt) ? null : Restored);
     }
 
     /// <summary>Checks that the keys that a listing lacks do not exist, rather than being hidden by an ACL.</summary>
@@ -281,6 +286,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     private async Task<ConsulError?> CheckNoKeyIsHiddenAsync(
         ConsulListing read,
         IEnumerable<string> expectedNames,
+        ConsulToken? listedWith,
         ConsulCall call
     )
     {
@@ -290,6 +296,12 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             return null;
         }
 
-        return ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call)).Error;
+        var probe = ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call));
+
+        // A probe with another token does not show which keys the listing has omitted.
+        return probe.Error ?? (connection.Token == listedWith ? null : TokenChanged);
     }
+
+    /// <summary>The state just before a request is sent, which is needed to interpret its listing.</summary>
+    private readonly record struct RequestStart(ConsulListing Basis, Instant SentAt, ConsulToken? Token);
 }
