@@ -13,14 +13,13 @@ namespace HaAgent.Postgres.Control;
 /// </remarks>
 internal static class SocketLocks
 {
-    private const string Prefix = ".s.PGSQL.";
     private const string Suffix = ".lock";
     private const string DefaultDirectories = "/var/run/postgresql, /tmp";
 
     /// <summary>Removes all socket and lock files from a data directory in which no server is running.</summary>
     public static void RemoveFromDataDirectory(string dataDirectory)
     {
-        foreach (var file in Directory.EnumerateFiles(dataDirectory, Prefix + "*"))
+        foreach (var file in Directory.EnumerateFiles(dataDirectory, SocketDirectories.FilePrefix + "*"))
         {
             File.Delete(file);
         }
@@ -54,7 +53,7 @@ internal static class SocketLocks
                 continue;
             }
 
-            var path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{port}{Suffix}"));
+            var path = SocketDirectories.GetSocketPath(directory, port) + Suffix;
             if (UnixFileSystem.IsReadable(path) && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath]))
             {
                 File.Delete(path);

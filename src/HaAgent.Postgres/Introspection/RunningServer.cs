@@ -126,7 +126,7 @@ public sealed record RunningServer(
         var host = connectionOptions.GetValueOrDefault("host") is { Length: > 0 } configuredHost
             ? configuredHost
             : new[] { "/var/run/postgresql", "/tmp" }.FirstOrDefault(directory =>
-                File.Exists(string.Create(CultureInfo.InvariantCulture, $"{directory}/.s.PGSQL.{port}"))
+                File.Exists(SocketDirectories.GetSocketPath(directory, port))
             ) ?? "localhost";
         return PostgresConnections.GetExplicitSource(
             new UpstreamAddress(host, port, connectionOptions.GetValueOrDefault("dbname") ?? "postgres"),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using HaAgent.Core.Formats;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.PgBouncer;
 
@@ -10,8 +11,6 @@ public sealed record PoolerAddress(string Host, int Port)
 {
     private const int DefaultPoolerPort = 6432;
     private const int DefaultPostgresPort = 5432;
-    private const string SocketPrefix = ".s.PGSQL.";
-
     internal bool IsLoopback =>
         Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
@@ -23,7 +22,7 @@ public sealed record PoolerAddress(string Host, int Port)
 
     /// <summary>Parses a path such as <c>/tmp/.s.PGSQL.6432</c>. Returns null if it is not a socket's path.</summary>
     internal static PoolerAddress? ParseSocket(string path) =>
-        Path.GetFileName(path).Split(SocketPrefix) is ["", var suffix]
+        Path.GetFileName(path).Split(SocketDirectories.FilePrefix) is ["", var suffix]
         && ushort.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
         && port > 0
         && PrintableText.IsPrintable(path)
@@ -34,7 +33,7 @@ public sealed record PoolerAddress(string Host, int Port)
     public override string ToString() =>
         Host switch
         {
-            ['/', ..] => Path.Join(Host, FormattableString.Invariant($"{SocketPrefix}{Port}")),
+            ['/', ..] => SocketDirectories.GetSocketPath(Host, Port),
             _ when Host.Contains(':', StringComparison.Ordinal) => FormattableString.Invariant($"[{Host}]:{Port}"),
             _ => FormattableString.Invariant($"{Host}:{Port}"),
         };

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Postgres.Settings;
@@ -16,7 +17,7 @@ namespace HaAgent.Postgres.Rewind;
 /// </remarks>
 internal sealed class RewindRelay : IAsyncDisposable
 {
-    private const string Port = "5432";
+    private const int Port = 5432;
 
     /// <summary>A message begins with a type byte and a length, which includes its own four bytes.</summary>
     private const int HeaderSize = 5;
@@ -42,7 +43,7 @@ internal sealed class RewindRelay : IAsyncDisposable
     /// <exception cref="IOException">The socket cannot be created.</exception>
     public Dictionary<string, string> Start()
     {
-        var path = Path.Combine(_directory.FullName, ".s.PGSQL." + Port);
+        var path = SocketDirectories.GetSocketPath(_directory.FullName, Port);
         try
         {
             _listener.Bind(new UnixDomainSocketEndPoint(path));
@@ -60,7 +61,7 @@ internal sealed class RewindRelay : IAsyncDisposable
         return new(StringComparer.Ordinal)
         {
             ["host"] = _directory.FullName,
-            ["port"] = Port,
+            ["port"] = Port.ToString(CultureInfo.InvariantCulture),
             ["user"] = "relay",
             ["gssencmode"] = "disable",
             ["channel_binding"] = "disable",

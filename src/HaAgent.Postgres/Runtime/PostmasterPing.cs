@@ -61,7 +61,7 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
         var directory = pidFile.SocketDirectory;
         if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, pidFile.Port))
         {
-            return new UnixDomainSocketEndPoint($"{directory}/.s.PGSQL.{pidFile.Port}");
+            return new UnixDomainSocketEndPoint(SocketDirectories.GetSocketPath(directory, pidFile.Port));
         }
 
         // Linux routes a connection to 0.0.0.0 or :: to the loopback address.

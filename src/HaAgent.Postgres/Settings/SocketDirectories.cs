@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace HaAgent.Postgres.Settings;
@@ -6,6 +7,9 @@ namespace HaAgent.Postgres.Settings;
 internal static class SocketDirectories
 {
     public const string Parameter = "unix_socket_directories";
+
+    /// <summary>The name of a socket file consists of this prefix and the port.</summary>
+    public const string FilePrefix = ".s.PGSQL.";
 
     /// <summary>The size of <c>sun_path</c> on Linux, without the terminating zero byte.</summary>
     public const int MaxPathBytes = 107;
@@ -56,7 +60,11 @@ internal static class SocketDirectories
             .Where(item => !item.StartsWith('@'))
             .Select(item => Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, dataDirectory)));
 
+    /// <summary>Returns the path of the socket that a server with this port creates in the directory.</summary>
+    public static string GetSocketPath(string directory, int port) =>
+        Path.Join(directory, FilePrefix + port.ToString(CultureInfo.InvariantCulture));
+
     /// <summary>Returns whether the path of a socket in this directory exceeds <see cref="MaxPathBytes"/>.</summary>
     public static bool IsTooLong(string directory, int port) =>
-        Encoding.UTF8.GetByteCount($"{directory}/.s.PGSQL.{port}") > MaxPathBytes;
+        Encoding.UTF8.GetByteCount(GetSocketPath(directory, port)) > MaxPathBytes;
 }
