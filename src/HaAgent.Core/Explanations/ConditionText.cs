@@ -64,15 +64,15 @@ internal static class ConditionText
     public static FailedCondition DescribeAsynchronous(NodeView view) =>
         Describe(view, TakeoverRule, ReasonId.NotSynchronous);
 
-    /// <summary>Describes a member that neither streams nor is on the leader's timeline.</summary>
+    /// <summary>Describes a member that neither streams from the leader nor is on its timeline.</summary>
     public static FailedCondition DescribeOtherTimeline(NodeView view, Timeline timeline) =>
         new(
             TakeoverRule,
             "replication",
             timeline.IsKnown
-                ? $"not streaming, and on timeline {timeline}"
-                : "not streaming, and on an unknown timeline",
-            $"streaming, or on the leader's timeline {view.Timeline()}"
+                ? $"not streaming from the leader, and on timeline {timeline}"
+                : "not streaming from the leader, and on an unknown timeline",
+            $"streaming from the leader, or on its timeline {view.Timeline()}"
         );
 
     private static (string, string, string) NoFailoverTag =>

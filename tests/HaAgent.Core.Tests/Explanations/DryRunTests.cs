@@ -93,7 +93,7 @@ public class DryRunTests
         Assert.True(result.WouldSucceed, result.Summary);
 
         var cascading = survey.WithTags("b", Tags.None with { ReplicateFrom = new("c") });
-        AssertFails(cascading, Switchover("b"), "on the leader's timeline 2");
+        AssertFails(cascading, Switchover("b"), "not streaming from the leader, and on timeline 1");
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public class DryRunTests
                 .WithAnswer("a", answer => answer with { Timeline = new(2) })
                 .WithAnswer("b", answer => answer with { IsStreaming = false }),
             Switchover("b"),
-            "b: replication: not streaming, and on timeline 1; required: streaming, or on the leader's timeline 2"
+            "b: replication: not streaming from the leader, and on timeline 1; required: streaming from the leader, or on its timeline 2"
         );
         AssertFails(Healthy().Down("b"), Switchover("b"), "no good candidates");
         AssertFails(Healthy().WithTags("b", Tags.None with { NoFailover = true }), Failover("b"), "nofailover");
