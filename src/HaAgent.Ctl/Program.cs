@@ -13,7 +13,7 @@ internal static class Program
 
     private static async Task<int> Main(string[] args)
     {
-        InitializeConsole();
+        ProcessEnvironment.InitializeConsole();
         using var interrupts = new InterruptHandler();
         using var signals = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal =>
         {
@@ -40,20 +40,6 @@ internal static class Program
             interrupts
         );
         return await CtlProgram.RunAsync(args, host);
-    }
-
-    /// <summary>Initializes <see cref="Console"/> without switching the terminal to keypad mode.</summary>
-    /// <remarks>
-    /// On its first use, <see cref="Console"/> sends the terminfo capability <c>keypad_xmit</c>, and it never resets
-    /// that mode. Without <c>TERM</c>, it finds no capabilities, and this program needs none of them.
-    /// </remarks>
-    private static void InitializeConsole()
-    {
-        var terminalType = Environment.GetEnvironmentVariable("TERM");
-        Environment.SetEnvironmentVariable("TERM", null);
-        using var output = Console.OpenStandardOutput();
-        output.Write([]);
-        Environment.SetEnvironmentVariable("TERM", terminalType);
     }
 
     /// <summary>

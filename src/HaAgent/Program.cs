@@ -29,6 +29,7 @@ internal static class Program
         }
 
         NetworkCapabilities.StopInheritance();
+        ProcessEnvironment.InitializeConsole();
         if (args is [InPlaceRestart.CheckCommand, .. var agentArguments])
         {
             return await CheckStartAsync(agentArguments);

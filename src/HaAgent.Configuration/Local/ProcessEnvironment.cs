@@ -19,6 +19,28 @@ public static class ProcessEnvironment
             .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
+    /// Initializes <see cref="Console"/> without switching the terminal to keypad mode. Call this method first, while
+    /// no other thread reads the environment.
+    /// </summary>
+    /// <remarks>
+    /// On its first use, <see cref="Console"/> sends the terminfo capability <c>keypad_xmit</c>, and it never resets
+    /// that mode. Without <c>TERM</c>, it finds no capabilities, and these programs need none of them.
+    /// </remarks>
+    public static void InitializeConsole()
+    {
+        if (Console.IsInputRedirected && Console.IsOutputRedirected && Console.IsErrorRedirected)
+        {
+            return;
+        }
+
+        var terminalType = Environment.GetEnvironmentVariable("TERM");
+        Environment.SetEnvironmentVariable("TERM", null);
+        using var output = Console.OpenStandardOutput();
+        output.Write([]);
+        Environment.SetEnvironmentVariable("TERM", terminalType);
+    }
+
+    /// <summary>
     /// Returns the first element of the command line, or an empty string if it cannot be read. In contrast to
     /// <see cref="Environment.ProcessPath"/>, it can be a symbolic link such as <c>patroni</c>, or a relative path.
     /// </summary>

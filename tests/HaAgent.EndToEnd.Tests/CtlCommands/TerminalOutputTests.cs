@@ -30,7 +30,7 @@ public class TerminalOutputTests : ClusterTestBase
         await TestCluster.WaitForCyclesAsync(replica, 2, LongTimeout);
 
         var output = await RunOnTerminalAsync(
-            $"-c {leader.ConfigurationFile} reinit {Cluster.Scope} {replica.Name} --force --wait"
+            $"{AgentBinaries.Ctl} -c {leader.ConfigurationFile} reinit {Cluster.Scope} {replica.Name} --force --wait"
         );
         Assert.Contains("\u001b[1;32mLeader\u001b[0m", output, StringComparison.Ordinal);
         Assert.Matches($@"{replica.Name}: \[#+-+\] +\d+% \d+/\d+ MB, \d+\.\d MB/s, \d+:\d\d left", output);
@@ -52,18 +52,20 @@ public class TerminalOutputTests : ClusterTestBase
     [InlineData("--help | cat")]
     public async Task LeavesKeypadModeOff(string arguments)
     {
-        var output = await RunOnTerminalAsync(arguments);
+        foreach (var (program, usage) in new[] { (AgentBinaries.Ctl, "Usage:"), (AgentBinaries.Agent, "usage:") })
+        {
+            var output = await RunOnTerminalAsync($"{program} {arguments}");
 
-        Assert.Contains("Usage:", output, StringComparison.Ordinal);
-        Assert.DoesNotContain("\u001b[?1h", output, StringComparison.Ordinal);
-        Assert.DoesNotContain("\u001b=", output, StringComparison.Ordinal);
+            Assert.Contains(usage, output, StringComparison.Ordinal);
+            Assert.DoesNotContain("\u001b[?1h", output, StringComparison.Ordinal);
+            Assert.DoesNotContain("\u001b=", output, StringComparison.Ordinal);
+        }
     }
 
-    /// <summary>Runs <c>haagentctl</c> on the pseudo-terminal of script(1), and returns all output.</summary>
-    /// <param name="arguments">The rest of the shell command.</param>
-    private static async Task<string> RunOnTerminalAsync(string arguments)
+    /// <summary>Runs a shell command on the pseudo-terminal of script(1), and returns all output.</summary>
+    private static async Task<string> RunOnTerminalAsync(string shellCommand)
     {
-        var command = $"TERM=xterm NO_COLOR= {AgentBinaries.Ctl} {arguments}";
+        var command = $"TERM=xterm NO_COLOR= {shellCommand}";
         var result = await CommandRunner.RunAsync("script", ["-qec", command, "/dev/null"], 2 * LongTimeout);
         return result.EnsureSuccess().Out;
     }
