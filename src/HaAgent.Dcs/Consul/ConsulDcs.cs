@@ -101,7 +101,7 @@ internal sealed class ConsulDcs : IAgentDcs
     {
         var call = new ConsulCall(_connection.Now + _connection.RequestTimeout, cancellationToken);
         return reloaded is ConsulBackend backend
-            ? _connection.ReloadAsync(backend.Options, options => ProbeAccessAsync(options, call))
+            ? _connection.ReloadAsync(backend.Options, ProbeAccessAsync, call)
             : Task.CompletedTask;
     }
 

@@ -27,6 +27,9 @@ public sealed class SharedSecureConsul : SharedServer<ConsulServers>, IAsyncLife
             ["token"] = token,
         };
 
+    public Task CreateManagementTokenAsync(string secret) =>
+        Value.Api.PutAsync("acl/token", $$"""{"SecretID":"{{secret}}","Policies":[{"Name":"global-management"}]}""");
+
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
@@ -163,8 +166,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
         Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
         Assert.Equal(1, a.CountMessages("the previous token stays in use"));
 
-        var created = $$"""{"SecretID":"{{secret}}","Policies":[{"Name":"global-management"}]}""";
-        await consul.Value.Api.PutAsync("acl/token", created);
+        await consul.CreateManagementTokenAsync(secret);
         await consul.Value.RevokeTokenAsync(previous);
         Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
     }

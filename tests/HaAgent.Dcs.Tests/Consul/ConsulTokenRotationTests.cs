@@ -1,10 +1,9 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Tests.Support;
-using HaAgent.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Consul;
 
@@ -16,7 +15,6 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
     private const string Revoked = "88888888-2222-3333-4444-555555555555";
     private const string Mistyped = "99999999-2222-3333-4444-555555555555";
 
-    private readonly MessageCollector _log = new();
     private readonly TaskCompletionSource _responsesReleased = new();
 
     private static ConsulCall Call => new(ConsulTestAgent.Now + TimeSpan.FromSeconds(20), Cancellation);
@@ -24,14 +22,16 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
     [Fact]
     public async Task RetriesEveryRequest_WhenSeveralAreDeniedWithPreviousToken()
     {
+        var secret = Guid.NewGuid().ToString();
         using var connection = Connect(Revoked);
-        await ReloadAsync(connection, (await consul.Value.CreateTokenAsync()).Secret, isVerified: false);
+        await ReloadAsync(connection, secret);
+        await consul.CreateManagementTokenAsync(secret);
         var reads = new[] { ReadWithDelayedResponseAsync(connection), ReadWithDelayedResponseAsync(connection) };
 
         _responsesReleased.SetResult();
 
         Assert.All(await Task.WhenAll(reads), read => Assert.Null(read.Error));
-        Assert.DoesNotContain(_log.Messages, line => line.Contains("token is unknown", StringComparison.Ordinal));
+        Assert.Null(connection.LastError);
     }
 
     [Fact]
@@ -40,27 +40,43 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
         var working = (await consul.Value.CreateTokenAsync()).Secret;
         using var connection = Connect(Revoked);
         var read = ReadWithDelayedResponseAsync(connection);
-        await ReloadAsync(connection, working, isVerified: true);
-        await ReloadAsync(connection, Mistyped, isVerified: false);
+        await ReloadAsync(connection, working);
+        await ReloadAsync(connection, Mistyped);
 
         _responsesReleased.SetResult();
 
         Assert.Null((await read).Error);
-        Assert.Equal(working, connection.Client.Options.Token?.Secret);
+        Assert.Equal(working, connection.Token?.Secret);
+    }
+
+    /// <summary>A Consul server that is starting can deny a valid token.</summary>
+    [Fact]
+    public async Task KeepsWorkingToken_WhenItIsDeniedWhileMistypedTokenIsPending()
+    {
+        var working = (await consul.Value.CreateTokenAsync()).Secret;
+        using var connection = Connect(working);
+        await ReloadAsync(connection, Mistyped);
+
+        Assert.False(await connection.RecordFailureAsync(ConsulError.KeysDenied, connection.Token, Call));
+
+        Assert.Equal(working, connection.Token?.Secret);
     }
 
     [Fact]
     public async Task DoesNotTakeHiddenKeyForAbsent_WhenTokenChangesDuringRead()
     {
         var unprivileged = await consul.Value.CreateTokenAsync("""key_prefix "other/" { policy = "read" }""");
-        var working = await consul.Value.CreateTokenAsync();
+        var working = ReadOptions((await consul.Value.CreateTokenAsync()).Secret);
         await consul.Value.WriteAsync(GetPath("leader"), "b");
         using var connection = Connect(unprivileged.Secret);
+        var keys = new ConsulKeyStore(connection);
 
-        var read = new ConsulKeyStore(connection).ReadAsync(Call);
-        await ReloadAsync(connection, working.Secret, isVerified: true);
+        var read = keys.RefreshAsync(Call);
+        connection.Client.Options = working;
 
-        Assert.Equal("b", Assert.IsType<DcsReading.Available>(await read).Cluster.LeaderName.Value);
+        // The read must fail whether its probe is sent before or after the change.
+        Assert.True((await read).HasFailed);
+        Assert.Equal("b", (await keys.RefreshAsync(Call)).Value?.Leader?.Value);
     }
 
     private Task<ConsulResult<ConsulListing>> ReadWithDelayedResponseAsync(ConsulConnection connection)
@@ -76,11 +92,20 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
         }
     }
 
-    private Task ReloadAsync(ConsulConnection connection, string token, bool isVerified) =>
-        connection.ReloadAsync(ReadOptions(token), _ => Task.FromResult(isVerified ? null : ConsulError.NoLeader));
+    private Task ReloadAsync(ConsulConnection connection, string token)
+    {
+        return connection.ReloadAsync(ReadOptions(token), VerifyAsync, Call);
+
+        async Task<ConsulError?> VerifyAsync(ConsulOptions options, ConsulCall call)
+        {
+            var probe = new ConsulKeyStore(connection).CreateWriteProbe();
+            var timeout = call.Deadline - connection.Now;
+            return ConsulCommit.From(await connection.Client.SendAsync(probe, options, timeout, Cancellation)).Error;
+        }
+    }
 
     private ConsulConnection Connect(string token) =>
-        new(ReadOptions(token), CacheTiming.Default, TimeProvider.System, _log);
+        new(ReadOptions(token), CacheTiming.Default, TimeProvider.System, NullLogger.Instance);
 
     private ConsulOptions ReadOptions(string token) =>
         ConsulOptions.Read(consul.CreateSection(token), Scope, "service", "a");

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Options;
@@ -20,11 +19,11 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
-    private readonly ConcurrentDictionary<ConsulError, Instant> _rejectionsLoggedAt = new();
-    private readonly Lock _tokenLock = new();
+    private readonly Dictionary<ConsulError, Instant> _rejectionsLoggedAt = [];
+    private readonly Lock _lock = new();
     private volatile CacheTiming _timing = timing;
     private volatile ConsulError? _lastError;
-    private ConsulOptions? _unverifiedOptions;
+    private volatile PendingToken? _pendingToken;
 
     /// <summary>Raised on an arbitrary thread after an attempt has failed because Consul is unavailable.</summary>
     public event Action? Failed;
@@ -86,7 +85,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         ConsulError? previous = null;
         while (true)
         {
-            var token = Token;
+            var aclToken = Token;
             var result = await attempt();
             if (!result.HasFailed)
             {
@@ -96,7 +95,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
             // The last attempt often has only a fraction of the usual timeout, so its failure says little.
             var isCutShort = result.Error.Kind == ConsulErrorKind.TimedOut && Now + InitialBackoff >= call.Deadline;
             var error = isCutShort ? previous ?? result.Error : result.Error;
-            var hasNewToken = RecordFailure(error, token);
+            var hasNewToken = await RecordFailureAsync(error, aclToken, call);
             if (error.Kind != ConsulErrorKind.Outdated && !error.IsPermanent)
             {
                 Failed?.Invoke();
@@ -109,26 +108,29 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
             await Task.Delay(backoff, clock, call.Cancellation);
             backoff = TimeSpan.FromTicks(Math.Clamp(backoff.Ticks * 2, InitialBackoff.Ticks, MaxBackoff.Ticks));
-            previous = error;
+            previous = hasNewToken ? null : error;
         }
     }
 
     /// <summary>Records a failed attempt, and logs a permanent error unless it was logged recently.</summary>
-    /// <param name="token">The <see cref="Token"/> at the start of the attempt.</param>
-    /// <returns>Whether the client has switched to another token, with which a retry may succeed.</returns>
-    public bool RecordFailure(ConsulError error, ConsulToken? token)
+    /// <param name="aclToken">The <see cref="Token"/> at the start of the attempt.</param>
+    /// <returns>Whether Consul has denied a token that is no longer in use, so that a retry may succeed.</returns>
+    public async Task<bool> RecordFailureAsync(ConsulError error, ConsulToken? aclToken, ConsulCall call)
     {
-        if (error.Kind == ConsulErrorKind.Denied && TryReplaceToken(token))
+        if (error.Kind == ConsulErrorKind.Denied && await IsReplacedAfterDenialAsync(aclToken, call))
         {
             return true;
         }
 
         _lastError = error;
-        var wasLogged = _rejectionsLoggedAt.TryGetValue(error, out var loggedAt) && Now - loggedAt < ReminderInterval;
-        if (error.IsPermanent && !wasLogged)
+        lock (_lock)
         {
-            _rejectionsLoggedAt[error] = Now;
-            ConsulLog.RequestRejected(log, Address, error.Message);
+            var wasLogged = _rejectionsLoggedAt.TryGetValue(error, out var at) && Now - at < ReminderInterval;
+            if (error.IsPermanent && !wasLogged)
+            {
+                _rejectionsLoggedAt[error] = Now;
+                ConsulLog.RequestRejected(log, Address, error.Message);
+            }
         }
 
         return false;
@@ -136,60 +138,69 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
     /// <summary>Applies reloaded settings.</summary>
     /// <param name="verify">
-    /// Checks the permissions of a new token, and returns the error or null. A token that fails the check is used only
-    /// when Consul rejects the current one, so that a typing error does not make the leader lose its lock.
+    /// Checks the permissions of a new token, and returns the error or null. A token is used only after it has passed
+    /// the check, so that a typing error does not make the leader lose its lock. A failed check is repeated whenever
+    /// Consul denies the current token.
     /// </param>
-    public async Task ReloadAsync(ConsulOptions reloaded, Func<ConsulOptions, Task<ConsulError?>> verify)
+    public async Task ReloadAsync(
+        ConsulOptions reloaded,
+        Func<ConsulOptions, ConsulCall, Task<ConsulError?>> verify,
+        ConsulCall call
+    )
     {
         var next = Client.Options.WithReloaded(reloaded);
-        lock (_tokenLock)
+        lock (_lock)
         {
-            _unverifiedOptions = null;
+            _pendingToken = next.Token == Token ? null : new PendingToken(next, verify);
             Client.Options = next with { Token = Token };
         }
 
-        if (next.Token == Token)
+        if (await VerifyPendingTokenAsync(call) is { } error)
         {
-            return;
+            ConsulLog.NewTokenUnverified(log, error.Message);
         }
-
-        var error = await verify(next);
-        lock (_tokenLock)
-        {
-            if (error is null)
-            {
-                UseToken(next);
-                return;
-            }
-
-            _unverifiedOptions = next;
-        }
-
-        ConsulLog.NewTokenUnverified(log, error.Message);
     }
 
     public void Dispose() => Client.Dispose();
 
-    /// <summary>Switches to the unverified token, if there is one and Consul has denied the current token.</summary>
-    /// <returns>Whether the denied token is no longer in use. A concurrent request may have replaced it.</returns>
-    private bool TryReplaceToken(ConsulToken? denied)
+    private async Task<bool> IsReplacedAfterDenialAsync(ConsulToken? denied, ConsulCall call)
     {
-        lock (_tokenLock)
+        // A concurrent request or a reload may have replaced the token already.
+        if (Token == denied)
         {
-            if (Token == denied && _unverifiedOptions is { } reloaded)
-            {
-                UseToken(reloaded);
-            }
-
-            return Token != denied;
+            await VerifyPendingTokenAsync(call);
         }
+
+        return Token != denied;
     }
 
-    private void UseToken(ConsulOptions reloaded)
+    /// <summary>Switches to the pending token if it passes its check.</summary>
+    /// <returns>The error of the check; null if it has passed, or if no token is pending.</returns>
+    private async Task<ConsulError?> VerifyPendingTokenAsync(ConsulCall call)
     {
-        _unverifiedOptions = null;
-        Client.Options = reloaded;
-        _rejectionsLoggedAt.Clear();
-        ConsulLog.NewTokenInUse(log);
+        if (_pendingToken is not { } pending)
+        {
+            return null;
+        }
+
+        var error = await pending.Verify(pending.Options, call);
+        lock (_lock)
+        {
+            if (error is null && ReferenceEquals(_pendingToken, pending))
+            {
+                Client.Options = pending.Options;
+                _pendingToken = null;
+                _rejectionsLoggedAt.Clear();
+                ConsulLog.NewTokenInUse(log);
+            }
+        }
+
+        return error;
     }
+
+    /// <summary>Reloaded settings whose token has not passed its check yet.</summary>
+    private sealed record PendingToken(
+        ConsulOptions Options,
+        Func<ConsulOptions, ConsulCall, Task<ConsulError?>> Verify
+    );
 }

@@ -81,7 +81,7 @@ internal static partial class ConsulLog
     [LoggerMessage(
         EventId = 3741,
         Level = LogLevel.Warning,
-        Message = "The ACL token from the reloaded configuration could not be verified ({Cause}); the previous token stays in use until the next reload, or until Consul rejects it"
+        Message = "The ACL token from the reloaded configuration could not be verified ({Cause}); the previous token stays in use, and the check is repeated at the next reload or when Consul rejects that token"
     )]
     public static partial void NewTokenUnverified(ILogger log, string cause);
 }

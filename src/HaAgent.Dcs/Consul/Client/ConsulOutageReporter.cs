@@ -26,8 +26,9 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
     private Instant? _failingSince;
     private Instant? _reportedAt;
 
-    /// <param name="token">The ACL token at the start of the failed read.</param>
-    public async Task RecordFailureAsync(ConsulError error, ConsulToken? token, CancellationToken cancellationToken)
+    /// <summary>Records a failed read, and logs the outage if a message is due.</summary>
+    /// <param name="aclToken">The ACL token at the start of the failed read.</param>
+    public async Task RecordFailureAsync(ConsulError error, ConsulToken? aclToken, CancellationToken cancellationToken)
     {
         var since = _failingSince ??= connection.Now;
         if (error.Kind == ConsulErrorKind.TimedOut)
@@ -36,7 +37,8 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
         }
 
         // The connection logs a permanent error itself.
-        connection.RecordFailure(error, token);
+        var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
+        await connection.RecordFailureAsync(error, aclToken, call);
         var duration = connection.Now - since;
         if (error.IsPermanent || duration < MinDuration)
         {

@@ -291,15 +291,13 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     )
     {
         var missing = expectedNames.Where(name => !read.Entries.ContainsKey(name)).ToArray();
-        if (missing.Length == 0 && !read.Entries.IsEmpty && Cache.ConfirmedAt is not null)
-        {
-            return null;
-        }
+        var needsProbe = missing.Length > 0 || read.Entries.IsEmpty || Cache.ConfirmedAt is null;
+        var error = needsProbe
+            ? ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call)).Error
+            : null;
 
-        var probe = ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call));
-
-        // A probe with another token does not show which keys the listing has omitted.
-        return probe.Error ?? (connection.Token == listedWith ? null : TokenChanged);
+        // A probe or a cached listing with another token does not show which keys this listing has omitted.
+        return error ?? (connection.Token == listedWith ? null : TokenChanged);
     }
 
     /// <summary>The state just before a request is sent, which is needed to interpret its listing.</summary>

@@ -104,10 +104,10 @@ internal sealed class ConsulWatch : IAsyncDisposable
             var backoff = InitialBackoff;
             while (true)
             {
-                var (startedAt, token) = (_connection.Now, _connection.Token);
+                var (startedAt, aclToken) = (_connection.Now, _connection.Token);
                 if (await FollowAsync(cancellationToken) is { } error)
                 {
-                    await _outages.RecordFailureAsync(error, token, cancellationToken);
+                    await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
                     RaiseIfAvailabilityChanged();
                 }
 
