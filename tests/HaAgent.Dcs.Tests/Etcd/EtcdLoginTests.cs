@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
+using Grpc.Core;
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
@@ -143,14 +144,8 @@ public sealed class EtcdTokenTests
     [Fact]
     public async Task KeepsOldToken_UntilNewOneArrives()
     {
-        var login = new EtcdLogin(
-            new EtcdUser("haagent", "secret"),
-            "etcd3",
-            new DcsNotices(NullLogger.Instance),
-            NullLogger.Instance
-        );
-        var first = GrpcReply<AuthenticateResponse>.Success(new AuthenticateResponse { Token = "first" });
-        var status = await login.AuthenticateAsync(CreateCalls(Task.FromResult(first)));
+        var login = CreateLogin();
+        var status = await login.AuthenticateAsync(CreateCalls(Task.FromResult(Accept("first"))));
         Assert.True(status.IsOk);
 
         var response = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
@@ -160,6 +155,61 @@ public sealed class EtcdTokenTests
         Assert.False((await secondLogin).IsOk);
         Assert.Equal("first", login.Token);
     }
+
+    [Fact]
+    public async Task KeepsLatestPassword_WhenItIsReloadedDuringLogin()
+    {
+        var (login, response) = (CreateLogin(), new TaskCompletionSource<GrpcReply<AuthenticateResponse>>());
+        login.SetPendingUser(new EtcdUser("haagent", "second"));
+        var slowLogin = login.AuthenticateAsync(CreateCalls(response.Task));
+        login.SetPendingUser(new EtcdUser("haagent", "third"));
+        response.SetResult(Accept("second"));
+        await slowLogin;
+
+        await login.AuthenticateAsync(CreateCalls(Accept));
+
+        Assert.Equal("third", login.Token);
+    }
+
+    [Fact]
+    public async Task KeepsTokenOfNewPassword_WhenLoginWithOldPasswordEndsLater()
+    {
+        var (login, response) = (CreateLogin(), new TaskCompletionSource<GrpcReply<AuthenticateResponse>>());
+        var slowLogin = login.AuthenticateAsync(CreateCalls(response.Task));
+        login.SetPendingUser(new EtcdUser("haagent", "second"));
+        await login.TryPendingUserAsync(CreateCalls(Accept));
+
+        response.SetResult(Accept("secret"));
+
+        Assert.True((await slowLogin).IsOk);
+        Assert.Equal("second", login.Token);
+    }
+
+    [Fact]
+    public async Task ReportsNoCredentialError_WhenLoginWithNewPasswordMeetsElection()
+    {
+        var login = CreateLogin();
+        login.SetPendingUser(new EtcdUser("haagent", "second"));
+
+        var status = await login.AuthenticateAsync(
+            CreateCalls(password => Fail(password == "second" ? StatusCode.Unavailable : StatusCode.InvalidArgument))
+        );
+
+        Assert.Equal(StatusCode.Unavailable, status.Code);
+        Assert.Null(login.Error);
+    }
+
+    private static EtcdLogin CreateLogin() =>
+        new(new EtcdUser("haagent", "secret"), "etcd3", new DcsNotices(NullLogger.Instance), NullLogger.Instance);
+
+    private static GrpcReply<AuthenticateResponse> Accept(string token) =>
+        GrpcReply<AuthenticateResponse>.Success(new AuthenticateResponse { Token = token });
+
+    private static GrpcReply<AuthenticateResponse> Fail(StatusCode code) =>
+        GrpcReply<AuthenticateResponse>.Failed(new GrpcStatus(code, "", GrpcOrigin.Server));
+
+    private static LoginCalls CreateCalls(Func<string, GrpcReply<AuthenticateResponse>> respondToPassword) =>
+        new(request => Task.FromResult(respondToPassword(request.Password)), _ => Task.FromResult(GrpcStatus.Ok));
 
     private static LoginCalls CreateCalls(Task<GrpcReply<AuthenticateResponse>> response) =>
         new(_ => response, _ => Task.FromResult(GrpcStatus.Ok));

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging;
@@ -25,6 +26,7 @@ internal readonly record struct LoginCalls(
 /// </remarks>
 internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices notices, ILogger log)
 {
+    private readonly Lock _lock = new();
     private volatile EtcdUser? _user = user;
     private volatile EtcdUser? _pendingUser;
     private volatile string? _token;
@@ -58,8 +60,11 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
     /// </remarks>
     public bool SetPendingUser(EtcdUser? reloaded)
     {
-        _pendingUser = reloaded == _user ? null : reloaded;
-        return _pendingUser is not null;
+        lock (_lock)
+        {
+            _pendingUser = reloaded == _user ? null : reloaded;
+            return _pendingUser is not null;
+        }
     }
 
     /// <summary>
@@ -100,7 +105,14 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
             return denied;
         }
 
-        (_user, _token, _pendingUser, _error) = (pendingUser, accepted.Token, null, null);
+        lock (_lock)
+        {
+            // A reload during the login may have changed the configured credentials again. Those stay pending.
+            var configuredUser = _pendingUser ?? _user;
+            (_user, _token, _error) = (pendingUser, accepted.Token, null);
+            _pendingUser = configuredUser == pendingUser ? null : configuredUser;
+        }
+
         DcsLog.NewCredentialsAccepted(log, pendingUser.Name);
         return reply.Status;
     }
@@ -115,7 +127,7 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
     public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
     {
         var pendingStatus = await TryPendingUserAsync(calls);
-        var isPendingResultFinal = pendingStatus is { } status && (status.IsOk || status.Origin != GrpcOrigin.Server);
+        var isPendingResultFinal = pendingStatus is { } status && !IsRejection(status);
         if (_user is not { } user || isPendingResultFinal)
         {
             var outcome = pendingStatus ?? throw new InvalidOperationException("There is no user to log in.");
@@ -124,7 +136,17 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
         }
 
         var reply = await calls.Authenticate(new AuthenticateRequest { Name = user.Name, Password = user.Password });
-        _token = reply.Message?.Token ?? _token;
+        lock (_lock)
+        {
+            if (_user != user)
+            {
+                // A concurrent call has logged in with newer credentials, and its token is the one to use.
+                return GrpcStatus.Ok;
+            }
+
+            _token = reply.Message?.Token ?? _token;
+        }
+
         if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
         {
             // Authentication is not enabled, for example after etcd was wiped. Discard the token, because etcd may then
@@ -135,6 +157,11 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
         RecordLoginStatus(reply.Status);
         return reply.Status;
     }
+
+    /// <summary>Returns whether etcd has refused the request, as opposed to being unable to process it.</summary>
+    private static bool IsRejection(GrpcStatus status) =>
+        status is { IsOk: false, Origin: GrpcOrigin.Server }
+        && EtcdErrors.Classify(status) != EtcdStatusKind.RetryOtherEndpoint;
 
     /// <summary>Returns whether the status means "authentication failed" or "user name is empty".</summary>
     /// <remarks>
