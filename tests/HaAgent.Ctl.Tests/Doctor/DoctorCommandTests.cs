@@ -319,7 +319,8 @@ public class DoctorCommandTests
     {
         using var directory = TempDirectory.Create("bundle");
         var path = directory.GetFilePath("bundle.tar.gz");
-        _dcs["members/<b>..|"] = SampleClusters.ReplicaMemberJson("10.0.0.3", FakeMemberApi.UnreachableUrl);
+        await using var failing = new FakeMemberApi { ClosesWithoutResponse = true };
+        _dcs["members/<b>..|"] = SampleClusters.ReplicaMemberJson("10.0.0.3", failing.Url);
 
         var first = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
         var second = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
@@ -402,9 +403,7 @@ public class DoctorCommandTests
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
 
-        // The bundle test has an unreachable member, and must not wait for the lengthened timers.
-        TimeProvider clock = options.Contains("-o") ? new FastPollingClock() : new NoTimeoutClock();
-        var ctl = new InProcessCtl(_dcs) { Clock = clock };
+        var ctl = new InProcessCtl(_dcs) { Clock = new NoTimeoutClock() };
         return await ctl.RunAsync(["doctor", "batman", .. options]);
     }
 }
