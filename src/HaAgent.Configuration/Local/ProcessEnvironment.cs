@@ -19,8 +19,8 @@ public static class ProcessEnvironment
             .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
-    /// Initializes <see cref="Console"/> without switching the terminal to keypad mode. Call this method first, while
-    /// no other thread reads the environment.
+    /// Initializes <see cref="Console"/> without switching the terminal to keypad mode. Call this method before any
+    /// output, and while no other thread reads the environment. On a terminal, it starts the runtime's signal thread.
     /// </summary>
     /// <remarks>
     /// On its first use, <see cref="Console"/> sends the terminfo capability <c>keypad_xmit</c>, and it never resets

@@ -11,6 +11,7 @@ public sealed record PoolerAddress(string Host, int Port)
 {
     private const int DefaultPoolerPort = 6432;
     private const int DefaultPostgresPort = 5432;
+
     internal bool IsLoopback =>
         Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
