@@ -17,7 +17,11 @@ public class SlowClientTests
     [Fact]
     public async Task RespondsToHealthChecks_DespiteSlowClients()
     {
-        await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
+        // On a busy machine, the default timeout would close the slow connections before the last health check.
+        await using var api = await TestApiServer.StartAsync(
+            NodeStatusBuilder.Primary(TestApiServer.Clock),
+            clientTimeout: TimeSpan.FromMinutes(10)
+        );
         api.Postgres.IsHung = true;
         api.Dcs.IsUnreachable = true;
         using var slowClients = new SlowClients();
