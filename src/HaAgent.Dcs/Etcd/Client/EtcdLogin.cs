@@ -12,7 +12,7 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// <summary>The etcd requests that <see cref="EtcdLogin"/> needs.</summary>
 /// <param name="Authenticate">Exchanges a user name and password for a token.</param>
 /// <param name="CheckPermission">
-/// Checks, without changing anything, that a token permits reading the cluster's keys and writing the leader key.
+/// Checks, without changing anything, that a token has the permissions that this process needs.
 /// </param>
 internal readonly record struct LoginCalls(
     Func<AuthenticateRequest, Task<GrpcReply<AuthenticateResponse>>> Authenticate,
@@ -74,13 +74,58 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
     /// <returns>
     /// The status of the login or of the failed permission check; null if no credentials are pending.
     /// </returns>
-    public async Task<GrpcStatus?> TryPendingUserAsync(LoginCalls calls)
+    public async Task<GrpcStatus?> TryPendingUserAsync(LoginCalls calls) =>
+        _pendingUser is { } pendingUser ? await TrySwitchUserAsync(pendingUser, calls) : null;
+
+    /// <summary>
+    /// Logs in with the pending credentials. Falls back to the current credentials if none are pending or etcd responds
+    /// to the pending ones with an error.
+    /// </summary>
+    /// <remarks>
+    /// The stored token is not discarded before the login, because a concurrent call may have just obtained that token.
+    /// </remarks>
+    public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
     {
-        if (_pendingUser is not { } pendingUser)
+        var users = GetUsers();
+        var status = await LogInWithEitherAsync(users.Current, users.Pending, calls);
+        if (!status.IsOk && GetUsers() != users && HasUser)
         {
-            return null;
+            // A reload or a concurrent login has changed the credentials, so this failure says nothing about them.
+            return await AuthenticateAsync(calls);
         }
 
+        RecordLoginStatus(status);
+        return status;
+    }
+
+    private (EtcdUser? Current, EtcdUser? Pending) GetUsers()
+    {
+        lock (_lock)
+        {
+            return (_user, _pendingUser);
+        }
+    }
+
+    private async Task<GrpcStatus> LogInWithEitherAsync(EtcdUser? currentUser, EtcdUser? pendingUser, LoginCalls calls)
+    {
+        if (pendingUser is null)
+        {
+            return await LogInAsync(currentUser ?? throw new InvalidOperationException("There is no user."), calls);
+        }
+
+        var pendingStatus = await TrySwitchUserAsync(pendingUser, calls);
+        if (pendingStatus.IsOk || pendingStatus.Origin != GrpcOrigin.Server || currentUser is null)
+        {
+            return pendingStatus;
+        }
+
+        // If etcd could not check the new password, its rejection of the old one is no configuration error.
+        var status = await LogInAsync(currentUser, calls);
+        return IsCredentialError(status) && IsInconclusive(pendingStatus) ? pendingStatus : status;
+    }
+
+    private async Task<GrpcStatus> TrySwitchUserAsync(EtcdUser pendingUser, LoginCalls calls)
+    {
         var reply = await calls.Authenticate(
             new AuthenticateRequest { Name = pendingUser.Name, Password = pendingUser.Password }
         );
@@ -98,11 +143,15 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
         if (
             _user is { } currentUser
             && currentUser.Name != pendingUser.Name
-            && await calls.CheckPermission(accepted.Token) is { IsOk: false } denied
+            && await calls.CheckPermission(accepted.Token) is { IsOk: false } failure
         )
         {
-            DcsLog.NewUserLacksPermission(log, pendingUser.Name, denied.ToString());
-            return denied;
+            if (!IsInconclusive(failure))
+            {
+                DcsLog.NewUserLacksPermission(log, pendingUser.Name, failure.ToString());
+            }
+
+            return failure;
         }
 
         lock (_lock)
@@ -117,51 +166,30 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
         return reply.Status;
     }
 
-    /// <summary>
-    /// Logs in with the pending credentials. Falls back to the current credentials if none are pending or etcd rejects
-    /// the pending ones.
-    /// </summary>
-    /// <remarks>
-    /// The stored token is not discarded before the login, because a concurrent call may have just obtained that token.
-    /// </remarks>
-    public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
+    private async Task<GrpcStatus> LogInAsync(EtcdUser currentUser, LoginCalls calls)
     {
-        var pendingStatus = await TryPendingUserAsync(calls);
-        var isPendingResultFinal = pendingStatus is { } status && !IsRejection(status);
-        if (_user is not { } user || isPendingResultFinal)
-        {
-            var outcome = pendingStatus ?? throw new InvalidOperationException("There is no user to log in.");
-            RecordLoginStatus(outcome);
-            return outcome;
-        }
+        var reply = await calls.Authenticate(
+            new AuthenticateRequest { Name = currentUser.Name, Password = currentUser.Password }
+        );
 
-        var reply = await calls.Authenticate(new AuthenticateRequest { Name = user.Name, Password = user.Password });
+        // Authentication may have been disabled, for example because etcd was wiped. The token is then discarded,
+        // because etcd may reject any request that has one.
+        var isDisabled = reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition };
         lock (_lock)
         {
-            if (_user != user)
+            // If a concurrent call has switched to other credentials, its token stays in use.
+            if (_user == currentUser)
             {
-                // A concurrent call has logged in with newer credentials, and its token is the one to use.
-                return GrpcStatus.Ok;
+                _token = isDisabled ? null : reply.Message?.Token ?? _token;
             }
-
-            _token = reply.Message?.Token ?? _token;
         }
 
-        if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
-        {
-            // Authentication is not enabled, for example after etcd was wiped. Discard the token, because etcd may then
-            // reject any request that has one.
-            ForgetToken();
-        }
-
-        RecordLoginStatus(reply.Status);
         return reply.Status;
     }
 
-    /// <summary>Returns whether etcd has refused the request, as opposed to being unable to process it.</summary>
-    private static bool IsRejection(GrpcStatus status) =>
-        status is { IsOk: false, Origin: GrpcOrigin.Server }
-        && EtcdErrors.Classify(status) != EtcdStatusKind.RetryOtherEndpoint;
+    /// <summary>Returns whether etcd may have been unable to process the request, as during an election.</summary>
+    private static bool IsInconclusive(GrpcStatus status) =>
+        EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint;
 
     /// <summary>Returns whether the status means "authentication failed" or "user name is empty".</summary>
     /// <remarks>
