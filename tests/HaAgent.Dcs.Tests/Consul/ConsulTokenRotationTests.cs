@@ -57,7 +57,7 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
         using var connection = Connect(working);
         await ReloadAsync(connection, Mistyped);
 
-        Assert.False(await connection.RecordFailureAsync(ConsulError.KeysDenied, connection.Token, Call));
+        Assert.False(await connection.HandleFailureAsync(ConsulError.KeysDenied, connection.Token, Call));
 
         Assert.Equal(working, connection.Token?.Secret);
     }

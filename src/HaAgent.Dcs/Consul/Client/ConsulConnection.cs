@@ -6,6 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Consul.Client;
 
+/// <summary>Checks the permissions of the token in <paramref name="options"/>, and returns the error or null.</summary>
+internal delegate Task<ConsulError?> TokenCheck(ConsulOptions options, ConsulCall call);
+
 /// <summary>
 /// Adds timeouts, retries and the reporting of failures to a <see cref="ConsulClient"/>. Thread-safe.
 /// </summary>
@@ -95,7 +98,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
             // The last attempt often has only a fraction of the usual timeout, so its failure says little.
             var isCutShort = result.Error.Kind == ConsulErrorKind.TimedOut && Now + InitialBackoff >= call.Deadline;
             var error = isCutShort ? previous ?? result.Error : result.Error;
-            var hasNewToken = await RecordFailureAsync(error, aclToken, call);
+            var hasNewToken = await HandleFailureAsync(error, aclToken, call);
             if (error.Kind != ConsulErrorKind.Outdated && !error.IsPermanent)
             {
                 Failed?.Invoke();
@@ -112,12 +115,15 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         }
     }
 
-    /// <summary>Records a failed attempt, and logs a permanent error unless it was logged recently.</summary>
+    /// <summary>
+    /// Records a failed attempt, and logs a permanent error unless it was logged recently. After a denial, first checks
+    /// a pending token, which sends requests to Consul.
+    /// </summary>
     /// <param name="aclToken">The <see cref="Token"/> at the start of the attempt.</param>
     /// <returns>Whether Consul has denied a token that is no longer in use, so that a retry may succeed.</returns>
-    public async Task<bool> RecordFailureAsync(ConsulError error, ConsulToken? aclToken, ConsulCall call)
+    public async Task<bool> HandleFailureAsync(ConsulError error, ConsulToken? aclToken, ConsulCall call)
     {
-        if (error.Kind == ConsulErrorKind.Denied && await IsReplacedAfterDenialAsync(aclToken, call))
+        if (error.Kind == ConsulErrorKind.Denied && await TryReplaceDeniedTokenAsync(aclToken, call))
         {
             return true;
         }
@@ -138,15 +144,10 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
     /// <summary>Applies reloaded settings.</summary>
     /// <param name="verify">
-    /// Checks the permissions of a new token, and returns the error or null. A token is used only after it has passed
-    /// the check, so that a typing error does not make the leader lose its lock. A failed check is repeated whenever
-    /// Consul denies the current token.
+    /// A new token is used only after it has passed this check, so that a typing error does not make the leader lose
+    /// its lock. A failed check is repeated whenever Consul denies the current token.
     /// </param>
-    public async Task ReloadAsync(
-        ConsulOptions reloaded,
-        Func<ConsulOptions, ConsulCall, Task<ConsulError?>> verify,
-        ConsulCall call
-    )
+    public Task ReloadAsync(ConsulOptions reloaded, TokenCheck verify, ConsulCall call)
     {
         var next = Client.Options.WithReloaded(reloaded);
         lock (_lock)
@@ -155,15 +156,12 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
             Client.Options = next with { Token = Token };
         }
 
-        if (await VerifyPendingTokenAsync(call) is { } error)
-        {
-            ConsulLog.NewTokenUnverified(log, error.Message);
-        }
+        return VerifyPendingTokenAsync(call);
     }
 
     public void Dispose() => Client.Dispose();
 
-    private async Task<bool> IsReplacedAfterDenialAsync(ConsulToken? denied, ConsulCall call)
+    private async Task<bool> TryReplaceDeniedTokenAsync(ConsulToken? denied, ConsulCall call)
     {
         // A concurrent request or a reload may have replaced the token already.
         if (Token == denied)
@@ -174,33 +172,39 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         return Token != denied;
     }
 
-    /// <summary>Switches to the pending token if it passes its check.</summary>
-    /// <returns>The error of the check; null if it has passed, or if no token is pending.</returns>
-    private async Task<ConsulError?> VerifyPendingTokenAsync(ConsulCall call)
+    /// <summary>Switches to the pending token if it passes its check, and logs each new reason why it fails.</summary>
+    private async Task VerifyPendingTokenAsync(ConsulCall call)
     {
         if (_pendingToken is not { } pending)
         {
-            return null;
+            return;
         }
 
         var error = await pending.Verify(pending.Options, call);
         lock (_lock)
         {
-            if (error is null && ReferenceEquals(_pendingToken, pending))
+            if (!ReferenceEquals(_pendingToken, pending))
+            {
+                return;
+            }
+
+            if (error is null)
             {
                 Client.Options = pending.Options;
                 _pendingToken = null;
                 _rejectionsLoggedAt.Clear();
                 ConsulLog.NewTokenInUse(log);
             }
+            else if ((error.IsPermanent || pending.LoggedErrors.Count == 0) && pending.LoggedErrors.Add(error))
+            {
+                ConsulLog.NewTokenUnverified(log, error.Message);
+            }
         }
-
-        return error;
     }
 
     /// <summary>Reloaded settings whose token has not passed its check yet.</summary>
-    private sealed record PendingToken(
-        ConsulOptions Options,
-        Func<ConsulOptions, ConsulCall, Task<ConsulError?>> Verify
-    );
+    private sealed record PendingToken(ConsulOptions Options, TokenCheck Verify)
+    {
+        public HashSet<ConsulError> LoggedErrors { get; } = [];
+    }
 }

@@ -38,7 +38,7 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
 
         // The connection logs a permanent error itself.
         var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
-        await connection.RecordFailureAsync(error, aclToken, call);
+        await connection.HandleFailureAsync(error, aclToken, call);
         var duration = connection.Now - since;
         if (error.IsPermanent || duration < MinDuration)
         {
