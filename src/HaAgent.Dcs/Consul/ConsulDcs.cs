@@ -241,10 +241,16 @@ internal sealed class ConsulDcs : IAgentDcs
     }
 
     /// <summary>Checks that a token may write the keys and use sessions. Changes nothing.</summary>
+    /// <remarks>A process that is no member, such as <c>--follow-leader</c>, needs only read access.</remarks>
     private async Task<ConsulError?> ProbeAccessAsync(ConsulOptions options, ConsulCall call)
     {
         Task<ConsulReply> SendAsync(ConsulRequest request) =>
             _connection.Client.SendAsync(request, options, call.Deadline - _connection.Now, call.Cancellation);
+
+        if (options.Self.IsNone)
+        {
+            return ConsulCommit.From(await SendAsync(_keys.CreateReadProbe([]))).Error;
+        }
 
         if (ConsulCommit.From(await SendAsync(_keys.CreateWriteProbe())).Error is { } error)
         {

@@ -111,7 +111,7 @@ public sealed class EtcdDcs : IAgentDcs
 
     public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var probe = EtcdRequests.ProbeLeaderPermission(_keys);
+        var probe = EtcdRequests.ProbePermissions(_keys, _self);
         var reply = await _connection.RunAsync(
             EtcdChannelKind.Bulk,
             EtcdRetryMode.UntilDeadline,

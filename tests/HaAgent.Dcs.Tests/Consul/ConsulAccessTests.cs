@@ -171,6 +171,48 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
         Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync()).Outcome);
     }
 
+    [Theory]
+    [InlineData("", ReadOnly, true)]
+    [InlineData("", """key_prefix "other/" { policy = "write" }""", false)]
+    [InlineData("a", ReadOnly, false)]
+    public async Task SwitchesToken_OnlyWhenItHasPermissionsThatProcessNeeds(
+        string memberName,
+        string rules,
+        bool isSufficient
+    )
+    {
+        var previous = await consul.Value.CreateTokenAsync();
+        var agent = Start(memberName, consul.CreateSection(previous.Secret));
+
+        await ReloadAsync(agent, (await consul.Value.CreateTokenAsync(rules)).Secret);
+        await consul.Value.RevokeTokenAsync(previous);
+
+        Assert.Equal(isSufficient, await agent.ReadFreshAsync() is DcsReading.Available);
+    }
+
+    [Fact]
+    public async Task NamesMissingPermissionOnce_WhenRepeatedCheckOfNewTokenFails()
+    {
+        var (previous, secret) = (await consul.Value.CreateTokenAsync(), Guid.NewGuid().ToString());
+        var a = Start("a", consul.CreateSection(previous.Secret));
+        await ReloadAsync(a, secret);
+
+        var policy = new JsonObject { ["Name"] = Scope, ["Rules"] = KeysOnly };
+        await consul.Value.Api.PutAsync("acl/policy", policy.ToJsonString());
+        await consul.Value.Api.PutAsync(
+            "acl/token",
+            $$"""{"SecretID":"{{secret}}","Policies":[{"Name":"{{Scope}}"}]}"""
+        );
+        await consul.Value.RevokeTokenAsync(previous);
+        await a.ReadFreshAsync();
+        await a.ReadFreshAsync();
+
+        Assert.Single(a.Log, line =>
+            line.Contains("could not be verified", StringComparison.Ordinal)
+            && line.Contains("session_prefix", StringComparison.Ordinal)
+        );
+    }
+
     private Task ReloadAsync(ConsulTestAgent agent, string token) =>
         agent.Dcs.ReloadAsync(
             DcsFactory.Create("consul", consul.CreateSection(token), Scope, "service", "a"),

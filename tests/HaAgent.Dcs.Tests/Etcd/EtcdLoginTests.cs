@@ -9,6 +9,7 @@ using HaAgent.Dcs.Tests.Support;
 using HaAgent.Dcs.Transport;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Etcd;
@@ -122,13 +123,33 @@ public sealed class EtcdLoginTests : IAsyncLifetime
         Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("{}"));
     }
 
+    [Fact]
+    public async Task SwitchesToReadOnlyUser_OnlyWhenProcessIsNoMember()
+    {
+        await _etcd.AddReadOnlyUserAsync("reader", Password);
+        await using var follower = await EtcdTestAgent.StartReadyAsync(
+            name: "",
+            _etcd.Hosts,
+            section: CreateSection(Password)
+        );
+
+        await ReloadAsync(Password, "reader");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.AcquireAsync()).Outcome);
+
+        await ReloadAsync(Password, "reader", follower);
+        await _etcd.ChangePasswordAsync(User, "unknown to the follower");
+        Assert.IsType<DcsReading.Available>(
+            await follower.Dcs.ReadFreshAsync(follower.Deadline, EtcdTestAgent.Cancellation)
+        );
+    }
+
     private Task InvalidateTokensAsync() => _etcd.ChangePasswordAsync(User, Password);
 
-    private Task ReloadAsync(string password, string user = User)
+    private Task ReloadAsync(string password, string user = User, EtcdTestAgent? agent = null)
     {
         var section = CreateSection(password, user);
         section["hosts"] = _etcd.Hosts;
-        return _agent.Dcs.ReloadCredentialsAsync(
+        return (agent ?? _agent).Dcs.ReloadCredentialsAsync(
             EtcdOptions.Read(section, "batman", "service", "a"),
             EtcdTestAgent.Cancellation
         );
@@ -199,8 +220,69 @@ public sealed class EtcdTokenTests
         Assert.Null(login.Error);
     }
 
-    private static EtcdLogin CreateLogin() =>
-        new(new EtcdUser("haagent", "secret"), "etcd3", new DcsNotices(NullLogger.Instance), NullLogger.Instance);
+    /// <summary>etcd returns <c>Unknown</c> for every login as a user that has no password.</summary>
+    [Theory]
+    [InlineData(StatusCode.Unknown)]
+    [InlineData(StatusCode.Unavailable)]
+    [InlineData(StatusCode.InvalidArgument)]
+    public async Task FallsBackToCurrentPassword_WhenLoginWithNewPasswordFails(StatusCode code)
+    {
+        var login = CreateLogin();
+        login.SetPendingUser(new EtcdUser("haagent", "second"));
+
+        var status = await login.AuthenticateAsync(
+            CreateCalls(password => password == "second" ? Fail(code) : Accept(password))
+        );
+
+        Assert.True(status.IsOk);
+        Assert.Equal("secret", login.Token);
+    }
+
+    [Fact]
+    public async Task TriesNewPassword_WhenItIsReloadedBeforeOldOneIsRejected()
+    {
+        var (login, response) = (CreateLogin(), new TaskCompletionSource<GrpcReply<AuthenticateResponse>>());
+        var slowLogin = login.AuthenticateAsync(
+            new LoginCalls(
+                request => request.Password == "secret" ? response.Task : Task.FromResult(Accept(request.Password)),
+                _ => Task.FromResult(GrpcStatus.Ok)
+            )
+        );
+        login.SetPendingUser(new EtcdUser("haagent", "second"));
+
+        response.SetResult(Fail(StatusCode.InvalidArgument));
+
+        Assert.True((await slowLogin).IsOk);
+        Assert.Equal("second", login.Token);
+    }
+
+    [Theory]
+    [InlineData(StatusCode.PermissionDenied, 1)]
+    [InlineData(StatusCode.Unavailable, 0)]
+    public async Task ReportsMissingRole_OnlyWhenEtcdDeniesPermission(StatusCode code, int expectedMessages)
+    {
+        var log = new MessageCollector();
+        var login = CreateLogin(log);
+        login.SetPendingUser(new EtcdUser("newcomer", "second"));
+
+        await login.TryPendingUserAsync(
+            CreateCalls(Accept) with
+            {
+                CheckPermission = _ => Task.FromResult(Fail(code).Status),
+            }
+        );
+
+        Assert.Null(login.Token);
+        Assert.Equal(expectedMessages, log.Messages.Count);
+    }
+
+    private static EtcdLogin CreateLogin(ILogger? log = null) =>
+        new(
+            new EtcdUser("haagent", "secret"),
+            "etcd3",
+            new DcsNotices(NullLogger.Instance),
+            log ?? NullLogger.Instance
+        );
 
     private static GrpcReply<AuthenticateResponse> Accept(string token) =>
         GrpcReply<AuthenticateResponse>.Success(new AuthenticateResponse { Token = token });

@@ -72,12 +72,6 @@ internal sealed class EtcdGateway : IDisposable
     /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
     public async Task EnableAuthAsync(EtcdServer member, string user, string password)
     {
-        var permission = new JsonObject
-        {
-            ["key"] = ToBase64("/service/"),
-            ["range_end"] = ToBase64("/service0"),
-            ["permType"] = "READWRITE",
-        };
         (string Path, JsonObject Request)[] steps =
         [
             ("user/add", new() { ["name"] = Administrator, ["password"] = AdministratorPassword }),
@@ -85,7 +79,7 @@ internal sealed class EtcdGateway : IDisposable
             ("user/grant", new() { ["user"] = Administrator, ["role"] = Administrator }),
             ("user/add", new() { ["name"] = user, ["password"] = password }),
             ("role/add", new() { ["name"] = Role }),
-            ("role/grant", new() { ["name"] = Role, ["perm"] = permission }),
+            ("role/grant", new() { ["name"] = Role, ["perm"] = CreatePermission("READWRITE") }),
             ("user/grant", new() { ["user"] = user, ["role"] = Role }),
             ("enable", []),
         ];
@@ -105,11 +99,28 @@ internal sealed class EtcdGateway : IDisposable
     public Task GrantAccessAsync(EtcdServer member, string user) =>
         PostAsync(member, "/v3/auth/user/grant", new() { ["user"] = user, ["role"] = Role });
 
+    /// <summary>Creates a user with read access to <c>/service/</c>, and a role of the same name.</summary>
+    public async Task AddReadOnlyUserAsync(EtcdServer member, string user, string password)
+    {
+        await AddUserAsync(member, user, password);
+        await PostAsync(member, "/v3/auth/role/add", new() { ["name"] = user });
+        await PostAsync(member, "/v3/auth/role/grant", new() { ["name"] = user, ["perm"] = CreatePermission("READ") });
+        await PostAsync(member, "/v3/auth/user/grant", new() { ["user"] = user, ["role"] = user });
+    }
+
     /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
     public Task ChangePasswordAsync(EtcdServer member, string user, string password) =>
         PostAsync(member, "/v3/auth/user/changepw", new() { ["name"] = user, ["password"] = password });
 
     public void Dispose() => _http.Dispose();
+
+    private static JsonObject CreatePermission(string type) =>
+        new()
+        {
+            ["key"] = ToBase64("/service/"),
+            ["range_end"] = ToBase64("/service0"),
+            ["permType"] = type,
+        };
 
     /// <summary>
     /// Parses one entry of a range response. The gateway omits empty fields and writes 64-bit numbers as strings.

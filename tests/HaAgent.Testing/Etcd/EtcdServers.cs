@@ -103,6 +103,10 @@ public sealed class EtcdServers : DcsServers
     /// <summary>Gives a user read and write access to <c>/service/</c>.</summary>
     public Task GrantAccessAsync(string user) => _gateway.GrantAccessAsync(GetResponsiveMember(), user);
 
+    /// <summary>Creates a user with read access to <c>/service/</c>.</summary>
+    public Task AddReadOnlyUserAsync(string user, string password) =>
+        _gateway.AddReadOnlyUserAsync(GetResponsiveMember(), user, password);
+
     /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
     public Task ChangePasswordAsync(string user, string password) =>
         _gateway.ChangePasswordAsync(GetResponsiveMember(), user, password);

@@ -209,6 +209,10 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// <remarks>Consul requires the permission to write a key for the check that the key does not exist.</remarks>
     public ConsulRequest CreateWriteProbe() => CreateProbe([], DcsVersion.Absent);
 
+    /// <summary>Builds a request that changes nothing, and that Consul denies unless the keys may be read.</summary>
+    /// <param name="otherNames">Keys to check in addition to those that every cluster can have.</param>
+    public ConsulRequest CreateReadProbe(IEnumerable<string> otherNames) => CreateProbe(otherNames, new DcsVersion(1));
+
     private RequestStart StartRequest() => new(Cache.Current, connection.Now, connection.Token);
 
     private ConsulRequest CreateRead(string parameters) => CreateRequest(_prefix, $"recurse{parameters}");
@@ -293,10 +297,10 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         var missing = expectedNames.Where(name => !read.Entries.ContainsKey(name)).ToArray();
         var needsProbe = missing.Length > 0 || read.Entries.IsEmpty || Cache.ConfirmedAt is null;
         var error = needsProbe
-            ? ConsulCommit.From(await connection.SendAsync(CreateProbe(missing, new DcsVersion(1)), call)).Error
+            ? ConsulCommit.From(await connection.SendAsync(CreateReadProbe(missing), call)).Error
             : null;
 
-        // A probe or a cached listing with another token does not show which keys this listing has omitted.
+        // Neither the probe nor the cache proves anything about a listing that was requested with another token.
         return error ?? (connection.Token == listedWith ? null : TokenChanged);
     }
 

@@ -224,7 +224,7 @@ internal sealed class EtcdConnection : IDisposable
 
         async Task<GrpcStatus> CheckPermissionAsync(string token)
         {
-            var probe = EtcdRequests.ProbeLeaderPermission(_options.Keys);
+            var probe = EtcdRequests.ProbePermissions(_options.Keys, _options.Self);
             var reply = await CallAsync(channelKind, EtcdMethods.Txn, probe, attempt, token, cancellationToken);
             return reply.Status;
         }

@@ -2,6 +2,7 @@ using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Dcs.Records;
 using Mvccpb;
 
@@ -146,13 +147,14 @@ internal static class EtcdRequests
     /// Builds a transaction that tests whether the user may read the cluster's keys and write the leader key. The write
     /// never runs, because no key has a negative create revision, but etcd checks the permissions for both branches.
     /// </summary>
-    public static TxnRequest ProbeLeaderPermission(DcsKeys keys)
+    /// <param name="self">This member's name. A process without one is no member, and needs only read access.</param>
+    public static TxnRequest ProbePermissions(DcsKeys keys, NodeName self)
     {
         var read = ReadPrefix(keys.Prefix);
         read.Limit = 1;
         return Transaction(
             [HasCreateRevision(keys.LeaderPath, -1)],
-            [PutOp(keys.LeaderPath, "", lease: 0)],
+            self.IsNone ? [] : [PutOp(keys.LeaderPath, "", lease: 0)],
             [new RequestOp { RequestRange = read }]
         );
     }
