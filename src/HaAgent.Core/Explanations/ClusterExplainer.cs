@@ -53,9 +53,7 @@ public static class ClusterExplainer
         ArgumentNullException.ThrowIfNull(reports);
         return new ClusterExplanation
         {
-            Summary = ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))])
-                ? "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes."
-                : "The DCS is unavailable, so the leader is unknown.",
+            Summary = SummarizeWithoutDcs(reports),
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Findings = [error, .. reports.Select(ClusterFindings.FindFault).OfType<string>()],
             Members = [.. reports.Select(report => ExplainReport(report, MemberVerdict.Unknown))],
@@ -106,6 +104,19 @@ public static class ClusterExplainer
     {
         var bytes = successors.Max(successor => survey.GetLag(successor.Name));
         return survey.LeaderPosition.IsKnown || bytes > 0 ? bytes : null;
+    }
+
+    private static string SummarizeWithoutDcs(IReadOnlyList<MemberReport> reports)
+    {
+        if (ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))]))
+        {
+            return "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes.";
+        }
+
+        var primaries = reports
+            .Where(report => report is { State: "running", Answer.InRecovery: false })
+            .Select(report => $" {report.Name} runs as primary.");
+        return $"The DCS is unavailable, so the leader is unknown.{string.Concat(primaries)}";
     }
 
     private static (string Summary, string Premise) DescribeLeader(ClusterSurvey survey) =>

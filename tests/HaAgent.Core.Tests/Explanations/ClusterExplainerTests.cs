@@ -184,6 +184,13 @@ public class ClusterExplainerTests
     }
 
     [Fact]
+    public void NamesRunningPrimary_WhenDcsIsUnavailable() =>
+        Assert.Equal(
+            "The DCS is unavailable, so the leader is unknown. a runs as primary.",
+            ClusterExplainer.ExplainWithoutDcs("", Healthy().Reports).Summary
+        );
+
+    [Fact]
     public void DoesNotClaimZeroLoss_WhenLeaderDoesNotRespond()
     {
         var survey = Healthy().Down("a").Behind("c", 200);
