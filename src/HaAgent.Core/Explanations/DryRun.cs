@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -148,7 +149,7 @@ public sealed class DryRun
             DescribeCandidates(view);
         }
 
-        if (_request is not OperatorRequest.Switchover { At: not null } scheduled)
+        if (_request is not OperatorRequest.Switchover { At: { } at } scheduled)
         {
             return CheckAdmission(view, _request, "The request would be accepted.");
         }
@@ -156,7 +157,7 @@ public sealed class DryRun
         return CheckAdmission(
                 view,
                 scheduled,
-                "The switchover can be scheduled. The other checks apply to the present."
+                $"The switchover can be scheduled for {IsoTime.Format(at)}. The other checks apply to the present."
             ) && CheckAdmission(view, scheduled with { At = null }, "The request would be accepted.");
     }
 

@@ -1,4 +1,5 @@
 using HaAgent.Core.Explanations;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
@@ -29,6 +30,14 @@ internal static class DryRunReport
         CancellationToken cancellationToken
     )
     {
+        // The REST API rejects this time while it parses the request, before the checks that a dry run evaluates.
+        if (request is OperatorRequest.Switchover { At: { } at } && at < context.Clock.GetUtcNow())
+        {
+            throw new CtlException(
+                $"The switchover would fail, because {IsoTime.Format(at)} is in the past. Nothing was changed."
+            );
+        }
+
         var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
         await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);

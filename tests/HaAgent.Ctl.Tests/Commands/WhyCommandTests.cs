@@ -84,7 +84,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
 
     [Theory]
     [InlineData("switchover --dry-run", 0)]
-    [InlineData("switchover --dry-run --force --candidate n1 --scheduled 2030-01-01T03:00+01:00", 0)]
+    [InlineData("switchover --dry-run --force --candidate n1 --scheduled 2099-01-01T03:00+01:00", 0)]
     [InlineData("switchover --dry-run --force --candidate n2", 1)]
     [InlineData("failover --dry-run --force --candidate n1", 0)]
     [InlineData("failover --dry-run --force --candidate n2", 1)]
@@ -97,6 +97,17 @@ public sealed class WhyCommandTests : IAsyncDisposable
         Assert.Equal(["GET /why"], _leader.Requests);
         Assert.All(_replica.Requests, request => Assert.StartsWith("GET ", request, Ordinal));
         Assert.Equal(0, _cluster.Writes);
+    }
+
+    [Theory]
+    [InlineData("2020-01-01T03:00+01:00", 1, "would fail, because 2020-01-01T03:00:00+01:00 is in the past")]
+    [InlineData("2099-01-01T03:00+01:00", 0, "can be scheduled for 2099-01-01T03:00:00+01:00")]
+    public async Task DryRunChecksScheduledTime(string time, int exitCode, string expected)
+    {
+        var result = await RunAsync("switchover", "--dry-run", "--scheduled", time);
+
+        Assert.Equal(exitCode, result.ExitCode);
+        Assert.Contains(expected, result.Out + result.Error, Ordinal);
     }
 
     private Task<CtlRunResult> RunAsync(params string[] arguments) =>
