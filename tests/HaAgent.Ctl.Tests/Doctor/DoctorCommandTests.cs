@@ -102,11 +102,23 @@ public class DoctorCommandTests
                 "critical leader n1: the member sees n1 as the leader, but the DCS shows n0 as the leader",
                 "critical dcs_version *: etcd 3.5.1 at a:1 loses data",
                 "warning dcs_quorum *: etcd has a quorum, but 1 of 3 servers are down or unreachable: b:1",
-                "warning members *: former members have no key in the DCS: gone",
+                "warning members *: these members are down or cannot reach the DCS, and have no key in it: gone",
                 "unknown dcs_version *: not checked: the version of etcd at b:1 is unknown",
             ],
             result.Problems
         );
+    }
+
+    [Fact]
+    public async Task ReportsCurrentFaultBeforeWarningAboutSetup()
+    {
+        _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
+        _dcs.Survey = new(DcsAvailability.Available, [new("a:1", true, "3.6.5")]);
+
+        var result = await RunAsync([Status("n1"), Diagnosis("n0")]);
+
+        Assert.StartsWith("WARNING: members: these members are down", result.Out, Ordinal);
+        Assert.Contains("etcd has only 1 server", result.Out, Ordinal);
     }
 
     [Fact]
@@ -321,6 +333,7 @@ public class DoctorCommandTests
         var path = directory.GetFilePath("bundle.tar.gz");
         await using var failing = new FakeMemberApi { ClosesWithoutResponse = true };
         _dcs["members/<b>..|"] = SampleClusters.ReplicaMemberJson("10.0.0.3", failing.Url);
+        _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
 
         var first = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
         var second = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
@@ -330,6 +343,7 @@ public class DoctorCommandTests
             first.Error,
             Ordinal
         );
+        Assert.Contains("lacks all files of gone: the member has no key in the DCS", first.Error, Ordinal);
         Assert.DoesNotContain('|', first.Out.Split('\n')[0]);
         Assert.Equal((1, 3), (first.ExitCode, second.ExitCode));
         Assert.StartsWith("Error: Cannot write the bundle", second.Error, Ordinal);

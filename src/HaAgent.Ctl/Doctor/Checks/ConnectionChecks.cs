@@ -106,12 +106,12 @@ internal static class ConnectionChecks
         node switch
         {
             { Rewind: { UsePgRewind: false, ReplacesDivergedData: true } } => null,
-            { Rewind.UsePgRewind: false } => Finding.Warning(
+            { Rewind.UsePgRewind: false } => Finding.SetupWarning(
                 "use_pg_rewind is off, so a former primary that has diverged does not rejoin by itself",
                 "Set postgresql.use_pg_rewind to true with haagentctl edit-config."
             ),
             { Server.Value: null } => Finding.Unknown(node.Server.Error ?? "", "See the member's log."),
-            { Server.Value.RewindObstacle: { } obstacle } => Finding.Warning(
+            { Server.Value.RewindObstacle: { } obstacle } => Finding.SetupWarning(
                 $"use_pg_rewind is on, but {obstacle}",
                 "Install pg_rewind in postgresql.bin_dir, and run PostgreSQL with wal_log_hints or data checksums."
             ),

@@ -84,7 +84,7 @@ internal static class DcsChecks
 
         if (count > 0 && tolerated == 0)
         {
-            return Finding.Warning(
+            return Finding.SetupWarning(
                 $"{name} has only {(count == 1 ? "1 server" : "2 servers")}, so it tolerates no failure",
                 $"Run three or five {name} servers."
             );

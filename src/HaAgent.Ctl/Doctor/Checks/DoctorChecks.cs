@@ -41,7 +41,7 @@ internal static class DoctorChecks
             .. from check in All
             where !skipped.Contains(check.Name)
             from finding in check.Run(evidence)
-            orderby finding.Status descending
+            orderby finding.Status descending, finding.IsAboutSetup
             select new Finding(
                 finding.Status,
                 Clean(finding.Message),

@@ -26,12 +26,22 @@ internal sealed record Finding(CheckStatus Status, string Message, string? Advic
     /// <summary>The member that the finding concerns; null if it concerns the whole cluster.</summary>
     public string? Member { get; init; }
 
+    /// <summary>Whether the finding concerns how the cluster is set up, as opposed to a current fault.</summary>
+    public bool IsAboutSetup { get; private init; }
+
     public static Finding Ok(string message) => new(CheckStatus.Ok, message, Advice: null);
 
     public static Finding Unknown(string reason, string advice) =>
         new(CheckStatus.Unknown, $"not checked: {reason}", advice);
 
     public static Finding Warning(string message, string advice) => new(CheckStatus.Warning, message, advice);
+
+    /// <summary>Returns a warning that is listed after all others, so that it does not hide a new fault.</summary>
+    public static Finding SetupWarning(string message, string advice) =>
+        Warning(message, advice) with
+        {
+            IsAboutSetup = true,
+        };
 
     public static Finding Critical(string message, string advice) => new(CheckStatus.Critical, message, advice);
 

@@ -24,7 +24,7 @@ internal static class HostChecks
             [
                 reply.IsApiProtected
                     ? Finding.Ok("the REST API restricts who may change the cluster")
-                    : Finding.Warning(
+                    : Finding.SetupWarning(
                         "any client that reaches the REST API can switch over, restart or reconfigure the cluster",
                         "Set restapi.authentication, restapi.verify_client or restapi.allowlist."
                     ),
@@ -100,7 +100,7 @@ internal static class HostChecks
                 "the lease guard is not running, so this member cannot be the leader",
                 "See the member's log for the reason why the guard does not start."
             ),
-            { IsGuardOff: true, WatchdogError: not null } => Finding.Warning(
+            { IsGuardOff: true, WatchdogError: not null } => Finding.SetupWarning(
                 "haagent.guard is off and no watchdog is in use, so a primary stays writable if its agent hangs",
                 "Remove haagent.guard from the configuration, and restart the agent."
             ),

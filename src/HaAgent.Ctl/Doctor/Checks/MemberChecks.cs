@@ -43,7 +43,10 @@ internal static class MemberChecks
                 $"; {member.Name} last saw {DescribeLeader(member.Diagnosis!.Node.Leader!)}"
             );
             findings.Add(
-                Finding.Unknown($"the leader key is unreadable{string.Concat(reason)}", "See the check dcs_quorum.")
+                Finding.Unknown(
+                    $"the leader key cannot be read from the DCS{string.Concat(reason)}",
+                    "See the check dcs_quorum."
+                )
             );
             return findings.OfType<Finding>();
         }
@@ -164,17 +167,20 @@ internal static class MemberChecks
             yield break;
         }
 
-        var missing = FindMissingMembers(cluster);
+        var missing = evidence.FindMissingMembers();
         if (missing.Count > 0)
         {
             yield return Finding.Warning(
-                $"former members have no key in the DCS: {string.Join(", ", missing)}",
+                $"these members are down or cannot reach the DCS, and have no key in it: {string.Join(", ", missing)}",
                 "Start their agents. A member that was removed on purpose is forgotten after member_slots_ttl."
             );
         }
         else if (cluster.Members.Length == 1)
         {
-            yield return Finding.Warning("the cluster has only one member, so it cannot fail over", "Add a replica.");
+            yield return Finding.SetupWarning(
+                "the cluster has only one member, so it cannot fail over",
+                "Add a replica."
+            );
         }
 
         if (ClusterConfig.From(cluster).IsPaused)
@@ -185,8 +191,4 @@ internal static class MemberChecks
             );
         }
     }
-
-    /// <summary>The key of a member that is down expires, but the leader retains its slot for a while.</summary>
-    private static List<string> FindMissingMembers(ClusterState cluster) =>
-        [.. cluster.Status.RetainSlots.Except(cluster.Members.Select(member => member.Name.ToSlotName()))];
 }

@@ -106,7 +106,7 @@ internal static class StorageChecks
     private static Finding CheckArchiver(ArchiverState archiver) =>
         archiver switch
         {
-            { IsActive: false } => Finding.Ok("archive_mode does not make this server archive"),
+            { IsActive: false } => Finding.Ok("archiving is off on this server"),
             { HasCommand: false } => Finding.Warning(
                 $"archiving is on, but archive_command is empty; WAL files waiting: {archiver.WaitingFiles}",
                 "Set archive_command, or turn archive_mode off."

@@ -24,6 +24,11 @@ internal sealed record ClusterEvidence(
 {
     /// <summary>The input of the election forecast; null if the keys could not be read.</summary>
     public ClusterSurvey? Survey { get; init; }
+
+    /// <summary>Returns the slot names of the members that have no key in the DCS.</summary>
+    /// <remarks>The key of a member that is down expires, but the leader retains its slot for a while.</remarks>
+    public List<string> FindMissingMembers() =>
+        [.. Cluster?.Status.RetainSlots.Except(Cluster.Members.Select(member => member.Name.ToSlotName())) ?? []];
 }
 
 /// <summary>The responses of one member.</summary>

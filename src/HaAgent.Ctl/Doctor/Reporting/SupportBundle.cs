@@ -55,6 +55,11 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
             AddMember($"members/{index + 1}-{ToFileName(member.Name)}", member, responses[index]);
         }
 
+        foreach (var name in evidence.FindMissingMembers())
+        {
+            _missing.Add(PrintableText.Escape($"all files of {name}: the member has no key in the DCS"));
+        }
+
         _files["missing.txt"] = _redactor.RedactText(string.Concat(_missing.Select(line => line + "\n")));
     }
 
