@@ -30,6 +30,7 @@ public sealed class WebPageTests : ClusterTestBase
         await browser.WaitForTextAsync("#config h3 + .settings dd", "fast 5 s");
         await browser.WaitForTextAsync("#clusters", "billing no members No leader");
 
+        await ReloadWithDelayedJournalAsync(browser);
         await SwitchOverWithKeyboardAsync(browser, candidate);
         await Cluster.WaitUntilStreamingAsync(leader, LongTimeout);
         await FailOverAsync(browser, candidate);
@@ -40,6 +41,27 @@ public sealed class WebPageTests : ClusterTestBase
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
         Assert.Empty(browser.Faults);
+    }
+
+    /// <summary>The page must not claim that there are no events before it has received them.</summary>
+    private static async Task ReloadWithDelayedJournalAsync(BrowserPage browser)
+    {
+        const string DelayJournal = """
+            const send = window.fetch;
+            const released = new Promise((resolve) => (window.releaseJournal = resolve));
+            window.fetch = async (url, options) => {
+              await (url.startsWith("api/events") ? released : null);
+              return send(url, options);
+            };
+            """;
+        await browser.Page.EvaluateExpressionOnNewDocumentAsync(DelayJournal);
+        await browser.Page.ReloadAsync();
+        await browser.WaitForTextAsync("#events", "Loading…");
+        await browser.WaitForTextAsync("#last-change", "Loading…");
+
+        await browser.Page.EvaluateExpressionAsync("releaseJournal()");
+        await browser.WaitForTextAsync("#events .timeline", "Bootstrap");
+        await browser.WaitForTextAsync("#action-switchover:enabled", "Switch");
     }
 
     private async Task SwitchOverWithKeyboardAsync(BrowserPage browser, TestNode candidate)

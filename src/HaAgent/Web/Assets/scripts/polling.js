@@ -33,6 +33,9 @@ async function pollCluster() {
     const cluster = await getJson("cluster", { after: state.cluster?.version });
     update({ cluster, receivedAt: Date.now(), connectionError: null });
     await Promise.all([loadLag(Date.parse(cluster.time)), loadEvents(cluster.events_version)]);
+    if (!state.hasHistory) {
+      update({ hasHistory: true });
+    }
   } catch (error) {
     update({ connectionError: describeFailure(error) });
     throw error;

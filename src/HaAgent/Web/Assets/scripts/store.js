@@ -12,6 +12,8 @@ export const state = {
   connectionError: null,
   journal: { events: [], problems: [] },
   lag: [],
+  /** Whether the journal and the lag samples have arrived. Until then, their empty lists mean nothing. */
+  hasHistory: false,
   namespace: null,
   access: null,
 

@@ -4,7 +4,7 @@ import { html, nothing } from "../../vendor/lit-html.js";
 import { formatDate, formatIdentifier, formatTime } from "../format.js";
 import { update } from "../store.js";
 import { icon } from "./icons.js";
-import { choice, emptyState, panel } from "./parts.js";
+import { choice, emptyHistory, panel } from "./parts.js";
 import { describeInitiator, phaseChart } from "./phases.js";
 
 const INITIAL_COUNT = 8;
@@ -24,13 +24,14 @@ const KIND_ICONS = new Map([
   ["bootstrap", "database"],
 ]);
 
-export function eventsPanel({ cluster, journal, eventFilter, showsAllEvents }) {
+export function eventsPanel({ cluster, journal, hasHistory, eventFilter, showsAllEvents }) {
   const events = journal.events.filter(FILTERS[eventFilter].accepts).reverse();
   const shown = showsAllEvents ? events : events.slice(0, INITIAL_COUNT);
   const options = Object.entries(FILTERS).map(([value, { text }]) => [value, text]);
   const tools = choice("Events to show", options, eventFilter, (value) => update({ eventFilter: value }));
+  const empty = emptyHistory(hasHistory, "neutral", "No events.");
   return panel({ id: "events", title: "Events", subtitle: describeSources(cluster.members), tools }, html`
-    ${shown.length > 0 ? html`<ol class="timeline">${shown.map(entry)}</ol>` : emptyState("neutral", "No events.")}
+    ${shown.length > 0 ? html`<ol class="timeline">${shown.map(entry)}</ol>` : empty}
     ${events.length > INITIAL_COUNT ? toggle(showsAllEvents, events.length) : nothing}`);
 }
 

@@ -3,7 +3,7 @@
 import { html, nothing, svg } from "../../vendor/lit-html.js";
 import { formatBytes, formatTime } from "../format.js";
 import { update } from "../store.js";
-import { choice, emptyState, panel } from "./parts.js";
+import { choice, emptyHistory, panel } from "./parts.js";
 
 const RANGES = [[1, "1 min"], [5, "5 min"], [15, "15 min"]];
 const SERIES_STYLES = 6;
@@ -28,7 +28,7 @@ export function lagPanel(state) {
     { id: "lag", title: "Replay lag", subtitle: "WAL that a standby has not replayed", tools },
     series.length > 0
       ? chart({ start, end, samples, series, pointer: state.lagPointer })
-      : emptyState("database", "No standby has reported its position in this time."),
+      : emptyHistory(state.hasHistory, "database", "No standby has reported its position in this time."),
   );
 }
 

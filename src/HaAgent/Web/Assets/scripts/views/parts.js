@@ -30,6 +30,11 @@ export function emptyState(iconName, text) {
   return html`<div class="empty">${icon(iconName)}<p>${text}</p></div>`;
 }
 
+/** The empty state of a panel that shows the journal or the lag samples. */
+export function emptyHistory(hasHistory, iconName, text) {
+  return emptyState(iconName, hasHistory ? text : "Loading…");
+}
+
 /** The ID of a rule in docs/decisions.md. */
 export function ruleTag(id, description) {
   return html`<span class="tag" title=${description ?? `Rule ${id}`}>${id}</span>`;

@@ -2,7 +2,7 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatAge, formatIdentifier, formatMilliseconds, formatTime } from "../format.js";
-import { emptyState, panel } from "./parts.js";
+import { emptyHistory, panel } from "./parts.js";
 
 const PHASE_DESCRIPTIONS = new Map([
   ["detection", "Until the failure was noticed, or the lease expired"],
@@ -13,11 +13,12 @@ const PHASE_DESCRIPTIONS = new Map([
   ["routing", "Until clients were routed to the new primary"],
 ]);
 
-export function lastLeaderChangePanel({ cluster, journal }) {
+export function lastLeaderChangePanel({ cluster, journal, hasHistory }) {
   const heading = { id: "last-change", title: "Last leader change" };
   const change = journal.events.findLast(({ kind }) => kind === "leader_change");
   if (!change) {
-    return panel(heading, emptyState("switchover", "The next switchover or failover appears here, phase by phase."));
+    const text = "The next switchover or failover appears here, phase by phase.";
+    return panel(heading, emptyHistory(hasHistory, "switchover", text));
   }
 
   const age = formatAge(Date.parse(cluster.time) - Date.parse(change.time));
