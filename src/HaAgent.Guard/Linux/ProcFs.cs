@@ -69,10 +69,12 @@ internal static unsafe class ProcFs
     /// The field number as in proc(5). It must be at least 3, because parsing starts after field 2 (the process name),
     /// which can contain spaces.
     /// </param>
-    public static ReadOnlySpan<byte> ReadStatField(int pid, int field, Span<byte> buffer)
+    private static ReadOnlySpan<byte> ReadStatField(int pid, int field, Span<byte> buffer) =>
+        GetStatField(ReadFile(pid, "stat"u8, buffer), field);
+
+    private static ReadOnlySpan<byte> GetStatField(ReadOnlySpan<byte> stat, int field)
     {
-        var text = ReadFile(pid, "stat"u8, buffer);
-        var rest = text[(text.LastIndexOf((byte)')') + 1)..].TrimStart((byte)' ');
+        var rest = stat[(stat.LastIndexOf((byte)')') + 1)..].TrimStart((byte)' ');
         for (var current = StateField; current < field && !rest.IsEmpty; current++)
         {
             var space = rest.IndexOf((byte)' ');
@@ -96,13 +98,14 @@ internal static unsafe class ProcFs
     public static long GetStartTicks(int pid)
     {
         Span<byte> buffer = stackalloc byte[StatBufferSize];
-        var state = ReadStatField(pid, StateField, buffer);
+        var stat = ReadFile(pid, "stat"u8, buffer);
+        var state = GetStatField(stat, StateField);
         if (state.IsEmpty || state[0] is (byte)'Z' or (byte)'X')
         {
             return 0;
         }
 
-        return ParseNumber(ReadStatField(pid, StartTimeField, buffer));
+        return ParseNumber(GetStatField(stat, StartTimeField));
     }
 
     /// <summary>Whether the process is stopped (by SIGSTOP or a debugger), is a zombie or has exited.</summary>
