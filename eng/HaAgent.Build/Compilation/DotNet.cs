@@ -94,6 +94,7 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
         File.Delete($"/tmp/{_compilerId}"); // the socket of the compiler server, which was killed
     }
 
+    // The native compiler adds a category, as in "ILC : AOT analysis warning IL3050".
     private static bool IsUnexpectedWarning(string line) =>
-        line.Contains(": warning ", StringComparison.Ordinal) && !line.Contains(KnownWarning, StringComparison.Ordinal);
+        line.Contains(" warning ", StringComparison.Ordinal) && !line.Contains(KnownWarning, StringComparison.Ordinal);
 }

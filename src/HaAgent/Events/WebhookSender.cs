@@ -32,7 +32,7 @@ internal sealed class WebhookSender : IDisposable
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly Channel<ClusterEvent> _queue;
-    private readonly ResiliencePipeline<HttpStatusCode> _pipeline;
+    private readonly ResiliencePipeline<int> _pipeline;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _delivery;
     private volatile Endpoint _endpoint;
@@ -46,7 +46,7 @@ internal sealed class WebhookSender : IDisposable
             new BoundedChannelOptions(QueueLength) { FullMode = BoundedChannelFullMode.DropOldest },
             dropped => JournalLog.WebhookEventDropped(logger, dropped.Id, Name, "too many events are waiting")
         );
-        _pipeline = new ResiliencePipelineBuilder<HttpStatusCode> { TimeProvider = clock }
+        _pipeline = new ResiliencePipelineBuilder<int> { TimeProvider = clock }
             .AddRetry(CreateRetryOptions())
             .AddTimeout(new TimeoutStrategyOptions { TimeoutGenerator = _ => new(Options.Timeout) })
             .Build();
@@ -114,7 +114,7 @@ internal sealed class WebhookSender : IDisposable
         return new Endpoint(options, new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan });
     }
 
-    private RetryStrategyOptions<HttpStatusCode> CreateRetryOptions() =>
+    private RetryStrategyOptions<int> CreateRetryOptions() =>
         new()
         {
             ShouldHandle = attempt => new(!_stop.IsCancellationRequested && IsTemporary(attempt.Outcome)),
@@ -134,17 +134,17 @@ internal sealed class WebhookSender : IDisposable
             },
         };
 
-    private static bool IsTemporary(Outcome<HttpStatusCode> outcome) =>
+    private static bool IsTemporary(Outcome<int> outcome) =>
         outcome.Exception is not null
-        || outcome.Result
+        || (HttpStatusCode)outcome.Result
             is HttpStatusCode.RequestTimeout
                 or HttpStatusCode.TooManyRequests
                 or >= HttpStatusCode.InternalServerError;
 
-    private string Describe(Outcome<HttpStatusCode> outcome) =>
+    private string Describe(Outcome<int> outcome) =>
         outcome.Exception switch
         {
-            null => FormattableString.Invariant($"status code {(int)outcome.Result}"),
+            null => FormattableString.Invariant($"status code {outcome.Result}"),
             _ when _stop.IsCancellationRequested => "the agent is exiting, or the webhook was removed",
             TimeoutRejectedException or OperationCanceledException => FormattableString.Invariant(
                 $"no response within {Options.Timeout.TotalSeconds} s"
@@ -157,7 +157,7 @@ internal sealed class WebhookSender : IDisposable
         await foreach (var entry in _queue.Reader.ReadAllAsync())
         {
             var context = ResilienceContextPool.Shared.Get(entry.Id, _stop.Token);
-            Outcome<HttpStatusCode> outcome;
+            Outcome<int> outcome;
             try
             {
                 outcome = Outcome.FromResult(
@@ -166,18 +166,19 @@ internal sealed class WebhookSender : IDisposable
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                outcome = Outcome.FromException<HttpStatusCode>(e);
+                outcome = Outcome.FromException<int>(e);
             }
 
             ResilienceContextPool.Shared.Return(context);
-            if (outcome is not { Exception: null, Result: >= HttpStatusCode.OK and < HttpStatusCode.MultipleChoices })
+            if (outcome is not { Exception: null, Result: >= 200 and < 300 })
             {
                 JournalLog.WebhookEventDropped(_logger, entry.Id, Name, Describe(outcome));
             }
         }
     }
 
-    private async ValueTask<HttpStatusCode> PostAsync(ClusterEvent entry, CancellationToken cancellationToken)
+    /// <returns>The HTTP status code. An enum as the result of a Polly pipeline would cause an AOT warning.</returns>
+    private async ValueTask<int> PostAsync(ClusterEvent entry, CancellationToken cancellationToken)
     {
         var (options, client) = _endpoint;
         var body = CreateBody(entry);
@@ -199,7 +200,7 @@ internal sealed class WebhookSender : IDisposable
             HttpCompletionOption.ResponseHeadersRead,
             cancellationToken
         );
-        return response.StatusCode;
+        return (int)response.StatusCode;
     }
 
     /// <summary>Adds the cluster's name, and the field <c>text</c> that chat services display.</summary>
