@@ -70,5 +70,39 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
         return Math.Max(Math.Max(0, unconfirmed), WalEnd.AheadOf(position).Value);
     }
 
+    /// <summary>
+    /// Returns why the leader's WAL does not reach a standby by streaming replication, as a clause; null if it does.
+    /// The fault may be that of any member in the standby's cascade.
+    /// </summary>
+    internal string? FindStreamingFault(NodeName standby)
+    {
+        var visited = new HashSet<NodeName>();
+        var name = standby;
+        while (visited.Add(name))
+        {
+            var subject = name == standby ? name.Value : $"{name}, which is upstream of {standby},";
+            if (GetReport(name).Answer is not { } answer)
+            {
+                return $"{subject} reports no replication state";
+            }
+
+            if (!answer.IsStreaming || answer.IsWalReceiverHung)
+            {
+                return answer.IsStreaming ? $"{subject} has a hung WAL receiver" : $"{subject} is not streaming";
+            }
+
+            // A member follows the leader unless its tag names another standby.
+            var upstream = answer.Tags.ReplicateFrom;
+            if (upstream == name || !Followers.Contains(upstream))
+            {
+                return null;
+            }
+
+            name = upstream;
+        }
+
+        return $"the replicatefrom tags upstream of {standby} form a cycle";
+    }
+
     private Lsn GetPosition(NodeName name) => GetReport(name).Answer?.Position ?? Lsn.Unknown;
 }

@@ -235,12 +235,20 @@ public sealed class DryRun
         var targets = _key.IsSwitchover
             ? Candidates.GetSwitchoverTargets(view, _key.Candidate)
             : Candidates.GetFailoverTargets(view, _key.Candidate);
-        var streaming = Candidates.GetPeersAbleToTakeOver(view, targets, Lsn.Unknown).Where(IsStreaming).ToList();
-        return streaming.Count > 0
-            ? Pass($"{string.Join(" and ", streaming)} would receive the remaining WAL by streaming replication.")
-            : Fail(
-                $"No candidate is streaming, so {Leader} would shut down, wait for one, and start as primary again."
-            );
+        return CheckStreaming([.. Candidates.GetPeersAbleToTakeOver(view, targets, Lsn.Unknown)]);
+    }
+
+    private bool CheckStreaming(List<NodeName> candidates)
+    {
+        if (candidates.FindAll(ReceivesLeaderWal) is [_, ..] streaming)
+        {
+            return Pass($"{string.Join(" and ", streaming)} would receive the remaining WAL by streaming replication.");
+        }
+
+        var faults = string.Join("; ", candidates.Select(_survey.FindStreamingFault));
+        return Fail(
+            $"No candidate would receive the remaining WAL: {faults}. {Leader} would shut down, wait, and start as primary again."
+        );
     }
 
     /// <summary>Runs the election that follows, and returns its winners. Records a failure if there is none.</summary>
@@ -270,9 +278,10 @@ public sealed class DryRun
     /// <summary>Predicts the election after the leader has sent its WAL, stopped, and released the lock.</summary>
     private ImmutableArray<CandidateForecast> PredictAfterRelease()
     {
-        var (cluster, final) = (ClusterWithRequest, _survey.LeaderPosition);
+        // The shutdown checkpoint advances the WAL, so a member that receives no WAL always falls behind.
+        var (cluster, final) = (ClusterWithRequest, new Lsn(_survey.LeaderPosition.Value + 1));
         var reports = _survey.Reports.Select(report =>
-            report.Answer is { InRecovery: true, IsStreaming: true } answer
+            report.Answer is { InRecovery: true } answer && ReceivesLeaderWal(report.Name)
                 ? report with
                 {
                     Response = answer with { Position = final, Replayed = Lsn.Min(answer.Replayed, final) },
@@ -301,7 +310,7 @@ public sealed class DryRun
 
     private static bool IsFailed(DryRunCheck check) => check.Status == DryRunStatus.Failed;
 
-    private bool IsStreaming(NodeName name) => _survey.GetReport(name).Answer is { IsStreaming: true };
+    private bool ReceivesLeaderWal(NodeName name) => _survey.FindStreamingFault(name) is null;
 
     private NodeView CreateView(NodeName name) =>
         ReconstructedView.WithResponses(

@@ -125,13 +125,36 @@ public class DryRunTests
         AssertFails(
             Healthy().WithAnswer("b", answer => answer with { IsStreaming = false }),
             Switchover("b"),
-            "No candidate is streaming"
+            "No candidate would receive the remaining WAL: b is not streaming."
         );
         AssertFails(
             Healthy().WithKnowledgeOf(Given.Replica("b").WithDcsUnavailable()),
             Switchover("b"),
             "b: DCS: unreachable"
         );
+    }
+
+    [Fact]
+    public void Fails_WhenWalDoesNotReachTheCandidate()
+    {
+        var cascade = Healthy().WithTags("c", Tags.None with { ReplicateFrom = new("b") });
+        var hung = cascade.WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
+        var disconnected = cascade.WithAnswer("b", answer => answer with { IsStreaming = false });
+        var cycle = cascade.WithTags("b", Tags.None with { ReplicateFrom = new("c") });
+
+        Assert.True(DryRun.Evaluate(cascade, Switchover("c")).WouldSucceed);
+        AssertFails(hung, Switchover("b"), "b has a hung WAL receiver");
+        AssertFails(hung, Switchover("c"), "b, which is upstream of c, has a hung WAL receiver");
+        AssertFails(disconnected, Switchover("c"), "b, which is upstream of c, is not streaming");
+        AssertFails(cascade.Down("b"), Switchover("c"), "b, which is upstream of c, reports no replication state");
+        AssertFails(cycle, Switchover("c"), "form a cycle");
+    }
+
+    [Fact]
+    public void PromotesOnlyMemberThatReceivesTheShutdownCheckpoint()
+    {
+        var survey = Healthy().WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
+        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
     }
 
     [Fact]
