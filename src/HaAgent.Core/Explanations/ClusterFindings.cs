@@ -48,6 +48,7 @@ internal static class ClusterFindings
         {
             { InRecovery: false } => $"{name} runs as primary without the leader lock.",
             { ReplayPaused: true } => $"WAL replay is paused on {name}.",
+            { IsWalReceiverHung: true } => $"{name} has a hung WAL receiver, and is {behind}.",
             _ when survey.Cluster.IsUnlocked => null,
             { IsStreaming: false, Tags.NoStream: false } => $"{name} is not streaming, and is {behind}.",
             _ when lag > survey.Settings.MaximumLagOnFailover.Value =>

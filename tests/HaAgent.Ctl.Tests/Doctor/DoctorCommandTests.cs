@@ -191,6 +191,16 @@ public class DoctorCommandTests
     }
 
     [Fact]
+    public async Task ReportsAHungWalReceiver()
+    {
+        var status = Status("n1").Body.Replace("{}", """{"wal_receiver_hung": true}""", Ordinal);
+
+        var result = await RunAsync([(200, status), Diagnosis("n0")]);
+
+        Assert.StartsWith("WARNING: members [n1]: the WAL receiver hangs", result.Out, Ordinal);
+    }
+
+    [Fact]
     public async Task ReportsAPauseOnlyOnce()
     {
         _dcs["config"] = """{"pause": true}""";

@@ -36,7 +36,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                 DcsOverrides = new()
                 {
                     ["haagent"] = new JsonObject { ["unwritable_timeout"] = 10, ["min_failover_interval"] = 0 },
-                    ["postgresql"] = Parameters(new() { ["archive_mode"] = "on", ["archive_command"] = "true" }),
+                    ["postgresql"] = Parameters(new() { ["archive_mode"] = "on", ["archive_command"] = "true", ["wal_receiver_timeout"] = "10s" }),
                 },
             }
         );
@@ -72,7 +72,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = Do(() => replica.Agent.Send(Signal.Continue)),
                 },
             (leader, replica) =>
-                new("a WAL receiver hangs", "why", $"{replica.Name} is .* behind, which exceeds maximum_lag")
+                new("a WAL receiver hangs", "why", $"{replica.Name} has a hung WAL receiver")
                 {
                     Inject = async () =>
                     {

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
 using HaAgent.Core.Explanations;
 using HaAgent.Core.Formats;
 using HaAgent.Ctl.Doctor.Gathering;
@@ -137,6 +138,14 @@ internal static class MemberChecks
         if (member.Status["xlog"] is JsonObject xlog && PythonTruth.IsTruthy(xlog["paused"]))
         {
             return Finding.Warning("WAL replay is paused", "Run SELECT pg_wal_replay_resume() on the member.");
+        }
+
+        if (PythonTruth.IsTruthy((member.Status["haagent"] as JsonObject)?[PeerStatusParser.WalReceiverHungKey]))
+        {
+            return Finding.Warning(
+                "the WAL receiver hangs: it has received no message for wal_receiver_timeout",
+                "Check the walreceiver process and the disk of pg_wal, or restart the member."
+            );
         }
 
         return IsExpectedToStream(member, evidence) && member.GetText("replication_state") != "streaming"
