@@ -11,6 +11,9 @@ namespace HaAgent.Core.Events;
 /// <summary>Detects the events of the whole cluster by comparing successive DCS snapshots.</summary>
 internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerStopTracker stops)
 {
+    /// <summary>The last member key of each member that this agent has seen.</summary>
+    private readonly Dictionary<string, Member> _knownMembers = new(StringComparer.Ordinal);
+
     /// <summary>The snapshot of the last iteration; null if the DCS was unavailable.</summary>
     private ClusterState? _lastCluster;
 
@@ -36,6 +39,11 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
     {
         if (view.Cluster is { } cluster)
         {
+            foreach (var member in cluster.Members)
+            {
+                _knownMembers[member.Name.Value] = member;
+            }
+
             DetectConfigChange(view, cluster);
             DetectDepartures(view, cluster);
             TrackLeader(view, cluster);
@@ -307,9 +315,11 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, ServerS
     }
 
     /// <summary>Returns the leader first, and last a previous leader, whose agent may be exiting.</summary>
+    /// <remarks>After an outage of the DCS, the new leader acquires the lock before it has a member key.</remarks>
     private ImmutableArray<Member> GetReporters(NodeView view) =>
         [
             .. (view.Cluster?.Members ?? [])
+                .Concat(_knownMembers.Values.Where(member => member.Name == view.LeaderName()))
                 .Where(member => member.RunsHaAgent)
                 .Append(new Member { Name = view.Self })
                 .DistinctBy(member => member.Name)
