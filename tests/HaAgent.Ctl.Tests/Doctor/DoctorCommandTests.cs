@@ -200,6 +200,21 @@ public class DoctorCommandTests
         Assert.StartsWith("WARNING: members [n1]: the WAL receiver hangs", result.Out, Ordinal);
     }
 
+    [Theory]
+    [InlineData("""["n0"]""", "^WARNING: members: the cluster has only one member")]
+    [InlineData("""["n0", "n1"]""", "^CRITICAL: failover: .*all other members are down")]
+    public async Task DistinguishesLostReplicasFromASingleNodeCluster(string slots, string expected)
+    {
+        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1", node => node with { Peers = [] }));
+        leader.ResponsesByPath["/why"] = Position("primary");
+        _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
+        _dcs["status"] = $$"""{"retain_slots": {{slots}}}""";
+
+        var result = await new InProcessCtl(_dcs) { Clock = new NoTimeoutClock() }.RunAsync("doctor", "batman");
+
+        Assert.Matches(expected, result.Out);
+    }
+
     [Fact]
     public async Task ReportsAPauseOnlyOnce()
     {

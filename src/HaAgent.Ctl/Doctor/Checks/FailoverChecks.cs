@@ -16,7 +16,8 @@ internal static class FailoverChecks
         }
 
         // The checks members and leader report these situations.
-        var hasNoFailover = survey.Settings.Pause || survey.Cluster.Members.Length < 2;
+        var isSingleNode = survey.Cluster.Members.Length < 2 && evidence.FindMissingMembers().Count == 0;
+        var hasNoFailover = survey.Settings.Pause || isSingleNode;
         if (hasNoFailover || survey.Cluster.IsUnlocked || evidence.HasLeaderChanged)
         {
             return [];
@@ -48,7 +49,8 @@ internal static class FailoverChecks
 
         var causes = why
             .Members.Where(member => member.Verdict != MemberVerdict.Leader)
-            .Select(member => $"{member.Name}: {DescribeCause(evidence, member)}");
+            .Select(member => $"{member.Name}: {DescribeCause(evidence, member)}")
+            .DefaultIfEmpty("all other members are down or cannot reach the DCS");
         return Finding.Critical(
             $"no member would be promoted if {why.Leader} failed ({string.Join("; ", causes)})",
             Advice
