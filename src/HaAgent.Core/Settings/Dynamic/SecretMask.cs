@@ -88,7 +88,7 @@ public static partial class SecretMask
             ),
             JsonArray items => new JsonArray([.. items.Select(item => Mask(item, path))]),
             _ when node.GetValueKind() == JsonValueKind.String => MaskText(path, node.GetValue<string>()),
-            _ when node.GetValueKind() == JsonValueKind.Number && IsSecretKey(path[^1]) => Text,
+            _ when node.GetValueKind() == JsonValueKind.Number && IsSecretPath(path) => Text,
             _ => node.DeepClone(),
         };
 
@@ -105,8 +105,12 @@ public static partial class SecretMask
         }
 
         var isUnknownArgument = IsMethodOption(path) && !HarmlessArgument().IsMatch(text);
-        return isUnknownArgument || IsSecretKey(path[^1]) ? Text : MaskCredentials(text);
+        return isUnknownArgument || IsSecretPath(path) ? Text : MaskCredentials(text);
     }
+
+    /// <summary>A secret key also covers the values below it. The name of a slot is not such a key.</summary>
+    private static bool IsSecretPath(ImmutableArray<string> path) =>
+        path is ["slots", _, _, ..] ? path.Skip(2).Any(IsSecretKey) : path.Any(IsSecretKey);
 
     private static bool IsCommand(ImmutableArray<string> path) =>
         path is ["postgresql", "callbacks" or "pre_promote" or "before_stop", ..]
