@@ -149,6 +149,9 @@ internal sealed class WebhookSender : IDisposable
             TimeoutRejectedException or OperationCanceledException => FormattableString.Invariant(
                 $"no response within {Options.Timeout.TotalSeconds} s"
             ),
+            // This exception quotes the response, which may repeat the secret path of the URL.
+            HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse } =>
+                "the response is not valid HTTP",
             var failure => PrintableText.Excerpt(TlsErrorText.Describe(failure)),
         };
 

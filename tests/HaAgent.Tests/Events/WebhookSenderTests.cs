@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
@@ -72,6 +74,31 @@ public class WebhookSenderTests
         await SendAsync(receiver, log, EventJournalTests.CreateEvent("1"), EventJournalTests.CreateEvent("2"));
         Assert.Equal(2, receiver.Requests.Count);
         Assert.Empty(log.GetLines(LogLevel.Warning));
+    }
+
+    [Fact]
+    public async Task DoesNotLogThePath_WhenServerEchoesTheRequest()
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        using var listener = new TcpListener(IPAddress.Loopback, port: 0);
+        listener.Start();
+        using var log = new CapturedLog();
+        var options = Read($"webhooks: [{{url: 'http://{listener.LocalEndpoint}/hunter2'}}]").Webhooks[0];
+        using var sender = new WebhookSender(options, "demo", TimeProvider.System, log);
+
+        sender.Send(EventJournalTests.CreateEvent("1"));
+        using var client = await listener.AcceptSocketAsync(cancellationToken);
+        var request = new byte[4096];
+        var length = await client.ReceiveAsync(request, cancellationToken);
+        await client.SendAsync(request.AsMemory(0, length), cancellationToken);
+
+        await Eventually.HoldsAsync(
+            "the failure is logged",
+            TimeSpan.FromSeconds(30),
+            () => log.GetLines(LogLevel.Warning).Length > 0,
+            cancellationToken
+        );
+        Assert.DoesNotContain("hunter2", log.GetLines(LogLevel.Warning)[0], StringComparison.Ordinal);
     }
 
     [Fact]
