@@ -64,16 +64,13 @@ public static class PeerStatusParser
         )
         {
             StateText = stateText,
-            ReplayPaused =
-                walSection.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
+            ReplayPaused = IsTrue(walSection, "paused"),
             Replayed = ReadLsn(walSection, "replayed_location"),
             HasMoreToReplay = ReadLsn(walSection, "received_location") > ReadLsn(walSection, "replayed_location"),
-            IsReplayingLocalWal =
-                walSection.TryGetProperty(ReplayingLocalWalKey, out var replayingLocalWal)
-                && replayingLocalWal.ValueKind == JsonValueKind.True,
+            IsReplayingLocalWal = IsTrue(walSection, ReplayingLocalWalKey),
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
-            IsWalReceiverHung = FindObject(root, "haagent")?.TryGetProperty(WalReceiverHungKey, out _) == true,
+            IsWalReceiverHung = IsTrue(FindObject(root, "haagent"), WalReceiverHungKey),
             ClusterTimeline = ReadClusterTimeline(root),
             HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(WriteFaultKey, out _) == true,
         };
@@ -95,6 +92,9 @@ public static class PeerStatusParser
 
     private static JsonElement? FindObject(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;
+
+    private static bool IsTrue(JsonElement? parent, string name) =>
+        parent is { } section && section.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.True;
 
     private static Lsn ReadLsn(JsonElement walSection, string name) =>
         walSection.TryGetProperty(name, out var value)
