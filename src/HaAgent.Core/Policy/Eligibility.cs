@@ -372,8 +372,12 @@ internal static class Eligibility
 
         var streamingPeers = GetFreshResponses(view)
             .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
-        return view.Sql() is { } sql && view.State.Server.AppliedConfiguration?.Follow?.Name == leader
-            ? sql.IsStreaming || streamingPeers.Any(peer => !peer.Answer.IsWalReceiverHung)
-            : streamingPeers.Any();
+        var followsSamePrimary = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
+        if (!followsSamePrimary || view.Sql() is not { } sql)
+        {
+            return streamingPeers.Any();
+        }
+
+        return sql.IsStreaming || streamingPeers.Any(peer => !peer.Answer.IsWalReceiverHung);
     }
 }

@@ -208,6 +208,7 @@ public abstract record SqlReading
         /// if the timeout is disabled.
         /// </summary>
         public bool IsWalReceiverHung { get; init; }
+
         public string? RestoreCommand { get; init; }
         public DateTimeOffset? PostmasterStartTime { get; init; }
 

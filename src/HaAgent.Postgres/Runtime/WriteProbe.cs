@@ -36,14 +36,14 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     /// <remarks>
     /// A running primary is exempt: it works until its last segment is full, and a checkpoint may recycle one first.
     /// </remarks>
-    private string? ClusterThatNeedsNextSegment =>
+    private string? SystemIdentifierForSegmentCheck =>
         context.Readings.Latest is { IsRunning: false } or { InRecovery: true }
             ? (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier
             : null;
 
     /// <summary>Runs one round. Performs no I/O on the calling thread.</summary>
     public async Task<WriteProbeResult> RunAsync(Instant deadline) =>
-        await PassesShortRoundAsync(deadline) ? default : await Task.Run(() => RunFullRoundAsync(deadline));
+        await PassesShortRoundAsync(deadline) ? new WriteProbeResult(WriteFault.None, WriteFault.None) : await Task.Run(() => RunFullRoundAsync(deadline));
 
     public void Dispose()
     {
@@ -62,7 +62,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
         // Use a tenth of the time. If this round fails, the full round waits for the same disk write.
         var shortDeadline = context.Now + ((deadline - context.Now) / 10);
-        var check = _diskCheck = _disk.CheckAsync(ClusterThatNeedsNextSegment);
+        var check = _diskCheck ??= _disk.CheckAsync(SystemIdentifierForSegmentCheck);
         var hasResponded = await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(shortDeadline - context.Now));
         if (!check.IsCompleted)
         {
@@ -100,7 +100,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private async Task<WriteFault> CheckDiskAsync(Instant deadline)
     {
         var deviceWrites = _disk.CountDeviceWrites();
-        var check = _diskCheck ??= _disk.CheckAsync(ClusterThatNeedsNextSegment);
+        var check = _diskCheck ??= _disk.CheckAsync(SystemIdentifierForSegmentCheck);
         await TaskWait.WaitForAnyAsync(context.Clock, deadline - context.Now, CancellationToken.None, check);
         if (check.IsCompleted)
         {

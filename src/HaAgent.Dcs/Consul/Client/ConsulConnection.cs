@@ -195,8 +195,9 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
                 _rejectionsLoggedAt.Clear();
                 ConsulLog.NewTokenInUse(log);
             }
-            else if ((error.IsPermanent || pending.LoggedErrors.Count == 0) && pending.LoggedErrors.Add(error))
+            else if (pending.ShouldLog(error))
             {
+                pending.LoggedErrors.Add(error);
                 ConsulLog.NewTokenUnverified(log, error.Message);
             }
         }
@@ -206,5 +207,8 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     private sealed record PendingToken(ConsulOptions Options, TokenCheck Verify)
     {
         public HashSet<ConsulError> LoggedErrors { get; } = [];
+
+        public bool ShouldLog(ConsulError error) =>
+            LoggedErrors.Count == 0 || (error.IsPermanent && !LoggedErrors.Contains(error));
     }
 }
