@@ -43,7 +43,9 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
     /// <summary>Runs one round. Performs no I/O on the calling thread.</summary>
     public async Task<WriteProbeResult> RunAsync(Instant deadline) =>
-        await PassesShortRoundAsync(deadline) ? new WriteProbeResult(WriteFault.None, WriteFault.None) : await Task.Run(() => RunFullRoundAsync(deadline));
+        await PassesShortRoundAsync(deadline)
+            ? new WriteProbeResult(WriteFault.None, WriteFault.None)
+            : await Task.Run(() => RunFullRoundAsync(deadline));
 
     public void Dispose()
     {

@@ -245,7 +245,11 @@ public sealed class EventDetectorTests : IEventSink
     [Fact]
     public void LeavesTheReportToTheNewLeader_WhenItsMemberKeyHasExpired()
     {
-        Step(Given.Replica().WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { RunsHaAgent = true })] }));
+        Step(
+            Given
+                .Replica()
+                .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { RunsHaAgent = true })] })
+        );
         Step(Given.Replica().WithDcsUnavailable());
         Step(Given.Replica().WithLeader("c").WithCluster(c => c with { Members = [] }));
         Assert.Equal(["c", "b"], Assert.Single(_shared).Reporters.Select(member => member.Name.Value));

@@ -205,7 +205,10 @@ public class ClusterExplainerTests
     public void ReportsHungWalReceiver_WhenLagIsSmall()
     {
         var survey = Healthy().Behind("b", 100).WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
-        Assert.Equal(["b has a hung WAL receiver, and is 100 bytes behind."], ClusterExplainer.Explain(survey).Findings);
+        Assert.Equal(
+            ["b has a hung WAL receiver, and is 100 bytes behind."],
+            ClusterExplainer.Explain(survey).Findings
+        );
     }
 
     [Fact]

@@ -36,7 +36,14 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                 DcsOverrides = new()
                 {
                     ["haagent"] = new JsonObject { ["unwritable_timeout"] = 10, ["min_failover_interval"] = 0 },
-                    ["postgresql"] = Parameters(new() { ["archive_mode"] = "on", ["archive_command"] = "true", ["wal_receiver_timeout"] = "10s" }),
+                    ["postgresql"] = Parameters(
+                        new()
+                        {
+                            ["archive_mode"] = "on",
+                            ["archive_command"] = "true",
+                            ["wal_receiver_timeout"] = "10s",
+                        }
+                    ),
                 },
             }
         );
