@@ -44,13 +44,17 @@ internal static class ClusterFindings
 
         var lag = survey.GetLag(name) ?? 0;
         var behind = $"{ConditionText.FormatBytes(lag)} behind";
+
+        // Without the leader's position the lag is only a lower bound.
+        var lagClause = survey.LeaderPosition.IsKnown ? $", and is {behind}" : "";
         return answer switch
         {
             { InRecovery: false } => $"{name} runs as primary without the leader lock.",
             { ReplayPaused: true } => $"WAL replay is paused on {name}.",
-            { IsWalReceiverHung: true } => $"{name} has a hung WAL receiver, and is {behind}.",
+            { IsWalReceiverHung: true } => $"{name} has a hung WAL receiver{lagClause}.",
             _ when survey.Cluster.IsUnlocked => null,
-            { IsStreaming: false, Tags.NoStream: false } => $"{name} is not streaming, and is {behind}.",
+            { IsStreaming: false, Tags.NoStream: false } => $"{name} is not streaming{lagClause}.",
+            _ when survey.HasStalled(name) => $"{name} is connected, but has stopped receiving WAL{lagClause}.",
             _ when lag > survey.Settings.MaximumLagOnFailover.Value =>
                 $"{name} is {behind}, which exceeds maximum_lag_on_failover.",
             _ => null,

@@ -37,6 +37,11 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
         return new ClusterSurvey(cluster, settings, [.. await Task.WhenAll(requests)]);
     }
 
+    /// <summary>Returns whether the leader reports the standby as stalled, and the standby is still behind.</summary>
+    public bool HasStalled(NodeName standby) =>
+        GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys?.Contains(standby.Value) == true
+        && GetPosition(standby) < LeaderPosition;
+
     /// <summary>The names of the leader and of all members with a key, the leader first.</summary>
     internal IEnumerable<NodeName> Names =>
         Cluster
@@ -89,6 +94,11 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
             if (!answer.IsStreaming || answer.IsWalReceiverHung)
             {
                 return answer.IsStreaming ? $"{subject} has a hung WAL receiver" : $"{subject} is not streaming";
+            }
+
+            if (HasStalled(name))
+            {
+                return $"{subject} is connected, but has stopped receiving WAL";
             }
 
             // A member follows the leader unless its tag names another standby.

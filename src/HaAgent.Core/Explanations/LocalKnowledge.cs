@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Explanations;
@@ -16,13 +17,17 @@ namespace HaAgent.Core.Explanations;
 /// </param>
 /// <param name="Members">The API URL of each member in the last DCS snapshot, however old, by member name.</param>
 /// <param name="Routing">Null if the agent is too old to report it.</param>
+/// <param name="StalledStandbys">
+/// The connected standbys that are behind and confirm no further WAL. Null if the agent is too old to report them.
+/// </param>
 public sealed record LocalKnowledge(
     ImmutableArray<FailedCondition> FailedConditions,
     bool CommitsLocally,
     bool IsLoopStalled,
     IReadOnlyDictionary<string, long> UnconfirmedBytes,
     IReadOnlyDictionary<string, string> Members,
-    ClientRouting? Routing = null
+    ClientRouting? Routing = null,
+    IReadOnlyList<string>? StalledStandbys = null
 )
 {
     /// <summary>The JSON key of this record in the response.</summary>
@@ -34,8 +39,10 @@ public sealed record LocalKnowledge(
     /// <summary>The rule that waits for a primary without a lock. It applies only without a leader.</summary>
     private const string IncomingWalRule = "R72";
 
+    private static readonly TimeSpan MinStallTime = TimeSpan.FromSeconds(3);
+
     /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>
-    public static LocalKnowledge From(NodeView view, bool isLoopStalled)
+    public static LocalKnowledge From(NodeView view, bool isLoopStalled, WalSenderProgress? walSenders = null)
     {
         ArgumentNullException.ThrowIfNull(view);
         var members = (view.State.Dcs.Last?.Members ?? []).Where(member => member.ApiUrl is not null);
@@ -45,7 +52,8 @@ public sealed record LocalKnowledge(
             isLoopStalled,
             GetUnconfirmedBytes(view.Sql()),
             members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
-            new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null)
+            new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null),
+            FindStalledStandbys(view.Sql(), walSenders)
         );
     }
 
@@ -82,6 +90,27 @@ public sealed record LocalKnowledge(
         return view.Settings.Standby is null && view.HasGuardFailedToStart()
             ? conditions.Prepend(ConditionText.GuardUnavailable)
             : conditions;
+    }
+
+    /// <summary>Returns the standbys that had stalled in the last HA cycle, and have not advanced since.</summary>
+    private static List<string> FindStalledStandbys(SqlReading.Answered? sql, WalSenderProgress? lastCycle)
+    {
+        if (sql is null || lastCycle is null)
+        {
+            return [];
+        }
+
+        var current = lastCycle.WithProbe(sql);
+        return
+        [
+            .. from sender in sql.WalSenders
+            group sender by sender.ApplicationName into standby
+            where standby.All(HasStalled)
+            select standby.Key,
+        ];
+
+        bool HasStalled(WalSender sender) =>
+            lastCycle.HasStalledFor(sender, MinStallTime) && current.HasStalledFor(sender, MinStallTime);
     }
 
     private static Dictionary<string, long> GetUnconfirmedBytes(SqlReading.Answered? sql) =>

@@ -7,6 +7,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
@@ -33,6 +34,7 @@ internal sealed class StatusPublisher(
     private static readonly TimeSpan InterruptionGrace = TimeSpan.FromSeconds(3);
 
     private readonly ReplicationLagMeter _lagMeter = new();
+    private WalSenderProgress _walSenders = WalSenderProgress.None;
     private Instant? _interruptedSince;
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Available? _lastSnapshot;
@@ -48,6 +50,7 @@ internal sealed class StatusPublisher(
             _lastSnapshot = snapshot;
         }
 
+        _walSenders = view.Sql() is { } sql ? _walSenders.WithProbe(sql) : _walSenders;
         faults.Run("the loop's metrics", () => meter.RecordDecision(view, result.Decision));
         statusCache.Publish(CreateStatus(view, result, nextRun));
     }
@@ -100,6 +103,7 @@ internal sealed class StatusPublisher(
             HasOperation = view.State.Operation is not null,
             Guard = view.Guard,
             View = view,
+            WalSenders = _walSenders,
             Pooler = view.Pooler,
             ReplicationLag = _lagMeter.Measure(view.Sql(), LastLeaderLsn, view.At),
             RenewalDelays = renewalMeter.Delays,

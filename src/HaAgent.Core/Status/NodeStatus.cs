@@ -4,6 +4,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -169,6 +170,9 @@ public sealed record NodeStatus
 
     /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
     public NodeView? View { get; init; }
+
+    /// <summary>The progress of the local WAL senders. Unlike the node's state, it covers asynchronous mode.</summary>
+    public WalSenderProgress WalSenders { get; init; } = WalSenderProgress.None;
 
     public bool IsPaused => Settings.Pause;
 

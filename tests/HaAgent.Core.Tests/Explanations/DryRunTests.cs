@@ -1,6 +1,9 @@
 using HaAgent.Core.Explanations;
 using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using static HaAgent.Core.Tests.Explanations.SurveyBuilder;
 
@@ -155,6 +158,24 @@ public class DryRunTests
     {
         var survey = Healthy().WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
         Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+    }
+
+    [Fact]
+    public void Fails_WhenLeaderSeesThatTheCandidateHasStalled()
+    {
+        var lsn = new Lsn(Given.DefaultLsn.Value - 100);
+        var sender = new WalSender(1, "", "b", null, WalSenderState.Streaming, default, 0, lsn) { Written = lsn };
+        NodeView view = Given.Primary();
+        var sql = view.Sql()! with { WalSenders = [sender] };
+        var progress = WalSenderProgress
+            .None.WithProbe(sql with { QueriedAt = sql.QueriedAt - TimeSpan.FromSeconds(10) })
+            .WithProbe(sql);
+        view = view with { Postgres = view.Postgres with { Sql = sql } };
+        var knowledge = LocalKnowledge.From(view, isLoopStalled: false, progress);
+        var caughtUp = Healthy().WithReport("a", report => report with { Knowledge = knowledge });
+
+        AssertFails(caughtUp.Behind("b", 100), Switchover("b"), "b is connected, but has stopped receiving WAL");
+        Assert.True(DryRun.Evaluate(caughtUp, Switchover("b")).WouldSucceed);
     }
 
     [Fact]

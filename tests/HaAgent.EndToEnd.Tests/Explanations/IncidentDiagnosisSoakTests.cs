@@ -36,14 +36,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                 DcsOverrides = new()
                 {
                     ["haagent"] = new JsonObject { ["unwritable_timeout"] = 10, ["min_failover_interval"] = 0 },
-                    ["postgresql"] = Parameters(
-                        new()
-                        {
-                            ["archive_mode"] = "on",
-                            ["archive_command"] = "true",
-                            ["wal_receiver_timeout"] = "10s",
-                        }
-                    ),
+                    ["postgresql"] = Parameters(new() { ["archive_mode"] = "on", ["archive_command"] = "true" }),
                 },
             }
         );
@@ -79,7 +72,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = Do(() => replica.Agent.Send(Signal.Continue)),
                 },
             (leader, replica) =>
-                new("a WAL receiver hangs", "why", $"{replica.Name} has a hung WAL receiver")
+                new("a WAL receiver hangs", "why", $"{replica.Name} is connected, but has stopped receiving WAL")
                 {
                     Inject = async () =>
                     {

@@ -148,6 +148,14 @@ internal static class MemberChecks
             );
         }
 
+        if (evidence.Survey?.HasStalled(member.Record.Name) == true)
+        {
+            return Finding.Warning(
+                "the replica is connected, but has stopped receiving WAL",
+                "Check its walreceiver process and its disk, the network, and its walsender process on the leader."
+            );
+        }
+
         return IsExpectedToStream(member, evidence) && member.GetText("replication_state") != "streaming"
             ? Finding.Warning("the replica is not streaming", "See the check replication_login and PostgreSQL's log.")
             : Finding.Ok($"the agent responds, and PostgreSQL runs as {member.Role}");

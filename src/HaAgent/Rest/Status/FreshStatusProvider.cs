@@ -58,7 +58,8 @@ internal sealed class FreshStatusProvider
             {
                 Postgres = _postgres.Latest,
             },
-            status.IsStale(_statusCache.Now)
+            status.IsStale(_statusCache.Now),
+            status.WalSenders
         );
         var document = JsonNode.Parse(json)!; // The document is an object.
         document[LocalKnowledge.Key] = JsonSerializer.SerializeToNode(
