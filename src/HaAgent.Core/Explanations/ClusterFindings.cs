@@ -5,6 +5,9 @@ namespace HaAgent.Core.Explanations;
 /// <summary>Lists what is wrong or unknown in a cluster, one sentence each, the most likely cause first.</summary>
 internal static class ClusterFindings
 {
+    /// <summary>The default size of a WAL segment. A smaller replay backlog is normal under load.</summary>
+    private const long MaxUnreplayedBytes = 16 << 20;
+
     public static IEnumerable<string> Find(ClusterSurvey survey) =>
         [
             .. survey.Cluster.Unreadable.Select(record =>
@@ -34,6 +37,20 @@ internal static class ClusterFindings
             _ => null,
         };
 
+    /// <summary>Describes the WAL that a candidate has received, if its replay would delay a promotion.</summary>
+    public static string? FindReplayBacklog(MemberReport report)
+    {
+        if (report.Answer is not { Replayed.IsKnown: true, Tags.NoFailover: false } answer)
+        {
+            return null;
+        }
+
+        var bytes = answer.Position.AheadOf(answer.Replayed).Value;
+        return bytes > (answer.ReplayPaused ? 0 : MaxUnreplayedBytes)
+            ? $"{report.Name} must replay {ConditionText.FormatBytes(bytes)} of WAL before it can be promoted."
+            : null;
+    }
+
     private static string? FindReplicationFault(ClusterSurvey survey, NodeName name)
     {
         var answer = survey.GetReport(name).Answer;
@@ -57,7 +74,7 @@ internal static class ClusterFindings
             _ when survey.HasStalled(name) => $"{name} is connected, but has stopped receiving WAL{lagClause}.",
             _ when lag > survey.Settings.MaximumLagOnFailover.Value =>
                 $"{name} is {behind}, which exceeds maximum_lag_on_failover.",
-            _ => null,
+            _ => FindReplayBacklog(survey.GetReport(name)),
         };
     }
 

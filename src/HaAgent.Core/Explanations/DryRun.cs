@@ -199,6 +199,11 @@ public sealed class DryRun
             {
                 Pass($"{name} can take over, and is {ConditionText.FormatBytes(_survey.GetLag(name) ?? 0)} behind.");
             }
+
+            if (ClusterFindings.FindReplayBacklog(report) is { } backlog)
+            {
+                Warn(backlog);
+            }
         }
     }
 

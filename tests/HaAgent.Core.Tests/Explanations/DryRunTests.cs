@@ -178,6 +178,18 @@ public class DryRunTests
         Assert.True(DryRun.Evaluate(caughtUp, Switchover("b")).WouldSucceed);
     }
 
+    [Theory]
+    [InlineData(100, false, false)]
+    [InlineData(100, true, true)]
+    [InlineData(32 << 20, false, true)]
+    public void WarnsOfWalThatTheCandidateMustReplay(int bytes, bool isPaused, bool warns)
+    {
+        var replayed = new Lsn(Given.DefaultLsn.Value - (ulong)bytes);
+        var survey = Healthy().WithAnswer("b", answer => answer with { Replayed = replayed, ReplayPaused = isPaused });
+        var checks = DryRun.Evaluate(survey, Switchover("b")).Checks;
+        Assert.Equal(warns, checks.Any(check => check.Text.StartsWith("b must replay", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Fails_WhenRequestIsInvalid()
     {
