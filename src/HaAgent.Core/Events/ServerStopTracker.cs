@@ -27,6 +27,9 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
     private int _lastPid;
     private ServerStop? _stop;
 
+    /// <summary>The state of the write probe in the previous iteration.</summary>
+    private WriteHealth _lastHealth = new();
+
     /// <summary>Whether the server has stopped by itself, and it is not known yet whether it has crashed.</summary>
     private bool _isCauseOpen;
 
@@ -70,6 +73,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         }
 
         OnDecision(view, result);
+        _lastHealth = view.State.WriteHealth;
     }
 
     private void OnDecision(NodeView view, RuleDecision result)
@@ -150,7 +154,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
         var role = isPrimary ? "primary" : "a replica";
         var message = _restartOrigin is null
-            ? $"PostgreSQL runs again as {role} after a stop: {stop.Cause}"
+            ? $"PostgreSQL was restarted as {role} after a stop: {stop.Cause}"
             : $"PostgreSQL was restarted at an operator's request, and runs as {role}";
         var gap = isPrimary ? view.At - stop.StoppedAt : null;
         var restart = writer.Create(view, EventKinds.Restart, message) with
@@ -205,9 +209,10 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             : null;
     }
 
-    private static ServerStop WithWriteGap(NodeView view, ServerStop stop)
+    private ServerStop WithWriteGap(NodeView view, ServerStop stop)
     {
-        var health = view.State.WriteHealth;
+        // The exit of a hung postmaster clears its fault, but the writes stopped when the hang began.
+        var health = view.IsRunning() || view.State.WriteHealth.HasFault ? view.State.WriteHealth : _lastHealth;
         if (!health.HasFault)
         {
             return stop with { StoppedAt = view.At };
@@ -215,7 +220,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
         return stop with
         {
-            Cause = DescribeFault(view),
+            Cause = $"{health.Description} on {view.Self}",
             IsFailure = true,
             StoppedAt = view.At - health.FailingFor,
             NotBefore = view.At - health.FailingFor - FaultNoticeDelay,

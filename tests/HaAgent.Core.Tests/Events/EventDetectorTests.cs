@@ -96,6 +96,15 @@ public sealed class EventDetectorTests : IEventSink
     }
 
     [Fact]
+    public void DatesTheStopBack_WhenHungPostmasterIsKilled()
+    {
+        Step(Given.Primary());
+        Step(Given.Primary().WithWriteFault(WriteFault.NoResponse));
+        Step(Exited(ControlState.InProduction));
+        Assert.Equal(_now - TimeSpan.FromSeconds(30), _stop!.StoppedAt);
+    }
+
+    [Fact]
     public void RecordsProblemOnce_WhenOnlyItsNumbersChange()
     {
         Step(Given.Replica(), problem: "replica creation failed after 2 attempts");
