@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -28,8 +29,9 @@ internal sealed class EventDetector
     private RequestOrigin _scheduledRestartOrigin = RequestOrigin.Unknown;
     private RequestOrigin _reinitOrigin = RequestOrigin.Unknown;
     private bool _hasDiscardedData;
+    private List<string> _stalledSyncStandbys = [];
 
-    /// <summary>Why the last handover was aborted before PostgreSQL was stopped; null if it was not.</summary>
+    /// <summary>Why the last handover was aborted or has failed; null if that is unknown.</summary>
     private string? _handoverAbortDetail;
 
     public EventDetector(IEventSink sink, string scope)
@@ -67,6 +69,7 @@ internal sealed class EventDetector
 
         _dcsProblems.Update(view, view.IsDcsUnavailable() ? "the DCS is unreachable from this member" : null);
         _memberProblems.Update(view, problem);
+        ReportStalledSyncStandbys(view);
         _stops.Update(view, result);
         _shared.Update(view, result);
         ReportDecision(view, result);
@@ -76,8 +79,9 @@ internal sealed class EventDetector
     {
         switch (result.Decision)
         {
-            case Decision.StartJob:
+            case Decision.StartJob start:
                 _jobRule = EventInitiator.ForRule(result.RuleId);
+                _handoverAbortDetail = DescribeFailedHandover(view, start) ?? _handoverAbortDetail;
                 break;
             case Decision.AdmitRequest admit:
                 ReportRequest(view, view.Requests.First(request => request.Id == admit.RequestId).Request);
@@ -97,6 +101,32 @@ internal sealed class EventDetector
                 _writer.Write(view, EventKinds.Agent, farewell, EventInitiator.ForRule(result.RuleId), exit.Code != 0);
                 break;
         }
+    }
+
+    private static string? DescribeFailedHandover(NodeView view, Decision start) =>
+        (start.Reason.Id, start.Reason.Facts) switch
+        {
+            (ReasonId.HandoverTimedOut, { Node.IsNone: false } facts) =>
+                $"{facts.Node} did not confirm the WAL up to {facts.OtherLsn} in time",
+            (ReasonId.HandoverTimedOut or ReasonId.HandoverStopFailed or ReasonId.HandoverCanceledByPause, _) =>
+                Render(view, start),
+            _ => null,
+        };
+
+    /// <summary>The leader replaces such a standby at once, so the stall never lasts as a member's problem.</summary>
+    private void ReportStalledSyncStandbys(NodeView view)
+    {
+        var progress = view.State.Replication;
+        var stalled = progress.ParsedNames.Names.Where(progress.HasStalled).ToList();
+        foreach (var name in stalled.Except(_stalledSyncStandbys))
+        {
+            var seconds = StandbyProgress.StallTimeout.TotalSeconds;
+            var message =
+                $"the synchronous standby {name} has confirmed no WAL for {seconds} s, which can block commits";
+            _writer.Write(view, EventKinds.Problem, message, EventInitiator.Agent, isWarning: true);
+        }
+
+        _stalledSyncStandbys = stalled;
     }
 
     private void ReportRequest(NodeView view, OperatorRequest request)

@@ -83,6 +83,33 @@ public sealed class EventDetectorTests : IEventSink
     }
 
     [Fact]
+    public void NamesTheCandidateThatDidNotConfirmTheWal()
+    {
+        var start = new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, JobSpec.StartAsPrimary);
+        var reason = new Reason(ReasonId.HandoverTimedOut, new Facts { Node = new("c"), OtherLsn = Given.DefaultLsn });
+        Step(Given.Primary(), new Decision.StartJob(start, reason));
+        Step(Given.Primary(), new Decision.ClearFailoverRequest(new(99), ReasonId.RequestAlreadyAttempted));
+        Assert.Contains("c did not confirm the WAL up to 0/5000000", _events[^1].Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void RecordsStalledSynchronousStandbyOnce()
+    {
+        var sender = new WalSender(1, "", "c", null, WalSenderState.Streaming, WalSenderSyncState.Sync, 1, new(8));
+        NodeView view = PromotedWithSenders(sender).WithSyncStandbys(0, "c");
+        for (var second = 0; second < 15; second++)
+        {
+            var sql = view.Sql()! with { QueriedAt = _now };
+            view = view with { At = _now, Postgres = view.Postgres with { Sql = sql } };
+            view = view with { State = StateAfter.Readings(view) };
+            Step(view);
+        }
+
+        var problem = Assert.Single(_events, entry => entry.Kind == EventKinds.Problem);
+        Assert.StartsWith("the synchronous standby c has confirmed no WAL", problem.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void NamesWriteFault_AndDatesTheStopBack()
     {
         Step(Given.Primary());
