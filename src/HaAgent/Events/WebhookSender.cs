@@ -225,7 +225,12 @@ internal sealed class WebhookSender : IDisposable
             entry.Reason is null ? null : $"reason: {entry.Reason}",
             entry.GapMs is { } gap ? FormattableString.Invariant($"no writes for {about}{gap} ms") : null,
         ];
-        return string.Join("; ", parts.OfType<string>());
+
+        // Slack treats text in angle brackets as a link or a mention.
+        return string.Join("; ", parts.OfType<string>())
+            .Replace("&", "&amp;", StringComparison.Ordinal)
+            .Replace("<", "&lt;", StringComparison.Ordinal)
+            .Replace(">", "&gt;", StringComparison.Ordinal);
     }
 
     private sealed record Endpoint(WebhookOptions Options, HttpClient Client);

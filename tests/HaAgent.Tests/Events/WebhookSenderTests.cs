@@ -107,10 +107,10 @@ public class WebhookSenderTests
         await using var receiver = WebhookReceiver.Start();
         using var log = new CapturedLog();
         var plain = EventJournalTests.CreateEvent("1") with { Member = "a", Message = "x" };
-        var requested = plain.WithOrigin(new("alice", "10.0.0.7", "upgrade")) with { GapMs = 211, GapEstimated = true };
+        var requested = plain.WithOrigin(new("alice", "10.0.0.7", "<!here>")) with { GapMs = 211, GapEstimated = true };
         await SendAsync(receiver, log, plain, requested);
         Assert.Equal(
-            ["demo/a: x", "demo/a: x; requested by alice from 10.0.0.7; reason: upgrade; no writes for about 211 ms"],
+            ["demo/a: x", "demo/a: x; requested by alice from 10.0.0.7; reason: &lt;!here&gt;; no writes for about 211 ms"],
             receiver.Events.Select(body => (string?)body["text"])
         );
     }
