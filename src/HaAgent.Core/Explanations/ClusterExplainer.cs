@@ -95,7 +95,7 @@ public static class ClusterExplainer
             _ => $"At least {bytes}",
         };
         return successors.All(successor => successor.HasAllCommits)
-            ? $"{amount} of WAL would be lost, and no acknowledged commit."
+            ? $"{amount} of WAL would be lost, but every acknowledged commit would be kept."
             : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
     }
 
@@ -151,6 +151,8 @@ public static class ClusterExplainer
         {
             (not null, _) => "standby leader",
             (_, SyncMode.Off) => "leader, with asynchronous replication",
+            _ when survey.GetReport(survey.Cluster.LeaderName).Knowledge is { CommitsLocally: true } =>
+                "leader, but synchronous_commit is local or off, so commits do not wait for a standby",
             (_, SyncMode.Quorum) => "leader, with quorum commit",
             _ => "leader, with synchronous replication",
         };

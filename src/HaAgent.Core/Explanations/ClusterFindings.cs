@@ -78,7 +78,7 @@ internal static class ClusterFindings
         };
     }
 
-    /// <summary>Returns the members that have no key, but that other keys or retained slots still name.</summary>
+    /// <summary>Describes the members that have no key, but that other keys or retained slots still name.</summary>
     private static IEnumerable<string> FindAbsentMembers(ClusterSurvey survey)
     {
         var cluster = survey.Cluster;
@@ -89,9 +89,11 @@ internal static class ClusterFindings
                 : Array.Empty<string>(),
             .. cluster.Sync.Voters,
             .. cluster.Failsafe?.Keys ?? [],
-            .. cluster.Status.RetainSlots,
         ];
-        return named.ExceptBy(survey.Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName());
+        return named
+            .Concat(cluster.Status.RetainSlots)
+            .ExceptBy(survey.Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName())
+            .Select(name => named.Contains(name) ? name : $"The member with the slot {name}");
     }
 
     private static IEnumerable<string> FindOperatorActions(ClusterSurvey survey)

@@ -227,7 +227,7 @@ public class ClusterExplainerTests
             [
                 "b does not respond: Connection refused.",
                 "c cannot reach the DCS.",
-                "d has no member key: its agent is down or cannot reach the DCS.",
+                "The member with the slot d has no member key: its agent is down or cannot reach the DCS.",
             ],
             ClusterExplainer.Explain(survey).Findings
         );

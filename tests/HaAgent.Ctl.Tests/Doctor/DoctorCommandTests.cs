@@ -102,7 +102,7 @@ public class DoctorCommandTests
                 "critical leader n1: the member sees n1 as the leader, but the DCS shows n0 as the leader",
                 "critical dcs_version *: etcd 3.5.1 at a:1 loses data",
                 "warning dcs_quorum *: etcd has a quorum, but 1 of 3 servers are down or unreachable: b:1",
-                "warning members *: these members are down or cannot reach the DCS, and have no key in it: gone",
+                "warning members *: the members with these slots are down or cannot reach the DCS: gone",
                 "unknown dcs_version *: not checked: the version of etcd at b:1 is unknown",
             ],
             result.Problems
@@ -117,7 +117,7 @@ public class DoctorCommandTests
 
         var result = await RunAsync([Status("n1"), Diagnosis("n0")]);
 
-        Assert.StartsWith("WARNING: members: these members are down", result.Out, Ordinal);
+        Assert.StartsWith("WARNING: members: the members with these slots are down", result.Out, Ordinal);
         Assert.Contains("etcd has only 1 server", result.Out, Ordinal);
     }
 
@@ -368,7 +368,7 @@ public class DoctorCommandTests
             first.Error,
             Ordinal
         );
-        Assert.Contains("lacks all files of gone: the member has no key in the DCS", first.Error, Ordinal);
+        Assert.Contains("lacks all files of the member with the slot gone: it has no key in the DCS", first.Error, Ordinal);
         Assert.DoesNotContain('|', first.Out.Split('\n')[0]);
         Assert.Equal((1, 3), (first.ExitCode, second.ExitCode));
         Assert.StartsWith("Error: Cannot write the bundle", second.Error, Ordinal);

@@ -188,7 +188,7 @@ internal static class MemberChecks
         if (missing.Count > 0)
         {
             yield return Finding.Warning(
-                $"these members are down or cannot reach the DCS, and have no key in it: {string.Join(", ", missing)}",
+                $"the members with these slots are down or cannot reach the DCS: {string.Join(", ", missing)}",
                 "Start their agents. A member that was removed on purpose is forgotten after member_slots_ttl."
             );
         }
