@@ -216,6 +216,11 @@ internal sealed partial class EventsCommand : CtlCommand
             return clock.GetUtcNow() - (unit * int.Parse(period.Groups["count"].Value, CultureInfo.InvariantCulture));
         }
 
+        if (text.Length == 0)
+        {
+            throw new UsageException(Spec, "--since is empty. Give a period, such as 15m, or a time.");
+        }
+
         try
         {
             return ScheduleText.Parse(text, clock) ?? clock.GetUtcNow();

@@ -73,6 +73,7 @@ public class EventsCommandTests
 
     [Theory]
     [InlineData(2, "Error: --since soon is neither", "--since", "soon")]
+    [InlineData(2, "Error: --since is empty", "--since", "")]
     [InlineData(2, "Error: --limit must not be negative", "--limit=-1")]
     [InlineData(1, "Error: No member of cluster batman has returned a journal")]
     public async Task Fails(int exitCode, string error, params string[] options)
