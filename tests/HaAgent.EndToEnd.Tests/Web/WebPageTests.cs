@@ -38,6 +38,7 @@ public sealed class WebPageTests : ClusterTestBase
 
         await Cluster.Dcs.KillAllAsync();
         await browser.WaitForTextAsync(".banners", "The DCS is unavailable");
+        await browser.WaitForTextAsync("#action-switchover:disabled", "Switch");
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
         Assert.Empty(browser.Faults);

@@ -35,8 +35,9 @@ function actions(state) {
   // The dialog for a restart opens with a standby, so that restarting the primary takes a deliberate choice.
   const { members, why, is_paused: isPaused } = state.cluster;
   const standby = members.find(({ name, role }) => name !== why.leader && role !== "left") ?? members[0];
+  const isDisabled = isStale(state) || !state.cluster.is_dcs_available;
   const button = (name, member) => html`
-    <button type="button" class="button" id="action-${name}" ?disabled=${isStale(state)}
+    <button type="button" class="button" id="action-${name}" ?disabled=${isDisabled}
       @click=${() => previewAction(name, member)}>${icon(name)}${formatIdentifier(name)}</button>`;
   return [button("switchover"), button("restart", standby?.name), button(isPaused ? "resume" : "pause")];
 }

@@ -95,7 +95,7 @@ function figures({ why, members, is_dcs_available: isDcsAvailable }) {
   const standbys = members.filter(({ role }) => !role.endsWith("leader"));
   const streaming = standbys.filter(({ upstream }) => upstream !== null);
   const hasSuccessor = why.successors.length > 0;
-  const protection = why.are_commits_protected ? "commits are protected" : "commits can be lost";
+  const protection = why.are_commits_protected ? "commits are protected" : "commits are not protected";
   return [
     figure("leader", "Leader", why.leader ?? absent, timeline ? `timeline ${timeline}` : ""),
     figure("successor", "Next leader", why.successors.join(" or ") || absent, hasSuccessor ? "after a failover" : ""),

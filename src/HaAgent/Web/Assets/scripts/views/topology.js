@@ -21,7 +21,7 @@ export function topologyPanel({ cluster }) {
 }
 
 /** Without the DCS, the last known leader may have been demoted since. Its own response shows that. */
-function markDemoted(member, { why, is_dcs_available: isDcsAvailable }) {
+export function markDemoted(member, { why, is_dcs_available: isDcsAvailable }) {
   const reportedRole = why.members.find(({ name }) => name === member.name)?.role;
   const isDemoted = !isDcsAvailable && member.role === "leader" && ["replica", "demoted"].includes(reportedRole);
   return isDemoted ? { ...member, role: "demoted" } : member;

@@ -3,6 +3,7 @@
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatBytes, formatRole } from "../format.js";
 import { badge, panel, ruleTag } from "./parts.js";
+import { markDemoted } from "./topology.js";
 
 /** The verdicts in the order of the table. */
 const VERDICTS = {
@@ -22,7 +23,7 @@ export function whyPanel({ cluster }) {
         <tr>
           <th scope="col">Member</th>
           <th scope="col">Verdict</th>
-          <th scope="col" class="number">Behind</th>
+          <th scope="col" class="number">Receive lag</th>
           <th scope="col">Why, and the current rule</th>
         </tr>
       </thead>
@@ -32,7 +33,8 @@ export function whyPanel({ cluster }) {
 
 function row(member, cluster) {
   const verdict = VERDICTS[member.verdict];
-  const role = cluster.members.find(({ name }) => name === member.name)?.role;
+  const listed = cluster.members.find(({ name }) => name === member.name);
+  const role = listed && markDemoted(listed, cluster).role;
   const conditions = member.failed_conditions;
   return html`
     <tr>
