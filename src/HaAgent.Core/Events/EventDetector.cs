@@ -108,8 +108,10 @@ internal sealed class EventDetector
         {
             (ReasonId.HandoverTimedOut, { Node.IsNone: false } facts) =>
                 $"{facts.Node} did not confirm the WAL up to {facts.OtherLsn} in time",
-            (ReasonId.HandoverTimedOut or ReasonId.HandoverStopFailed or ReasonId.HandoverCanceledByPause, _) =>
-                Render(view, start),
+            (ReasonId.HandoverTimedOut or ReasonId.HandoverStopFailed or ReasonId.HandoverCanceledByPause, _) => Render(
+                view,
+                start
+            ),
             _ => null,
         };
 

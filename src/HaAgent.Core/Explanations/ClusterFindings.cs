@@ -46,7 +46,8 @@ internal static class ClusterFindings
         }
 
         var bytes = answer.Position.AheadOf(answer.Replayed).Value;
-        return bytes > (answer.ReplayPaused ? 0 : MaxUnreplayedBytes)
+        var limit = answer.ReplayPaused ? 0 : MaxUnreplayedBytes;
+        return bytes > limit
             ? $"{report.Name} must replay {ConditionText.FormatBytes(bytes)} of WAL before it can be promoted."
             : null;
     }

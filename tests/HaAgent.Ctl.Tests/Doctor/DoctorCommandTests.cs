@@ -368,7 +368,11 @@ public class DoctorCommandTests
             first.Error,
             Ordinal
         );
-        Assert.Contains("lacks all files of the member with the slot gone: it has no key in the DCS", first.Error, Ordinal);
+        Assert.Contains(
+            "lacks all files of the member with the slot gone: it has no key in the DCS",
+            first.Error,
+            Ordinal
+        );
         Assert.DoesNotContain('|', first.Out.Split('\n')[0]);
         Assert.Equal((1, 3), (first.ExitCode, second.ExitCode));
         Assert.StartsWith("Error: Cannot write the bundle", second.Error, Ordinal);

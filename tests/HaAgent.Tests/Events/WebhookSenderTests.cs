@@ -110,7 +110,10 @@ public class WebhookSenderTests
         var requested = plain.WithOrigin(new("alice", "10.0.0.7", "<!here>")) with { GapMs = 211, GapEstimated = true };
         await SendAsync(receiver, log, plain, requested);
         Assert.Equal(
-            ["demo/a: x", "demo/a: x; requested by alice from 10.0.0.7; reason: &lt;!here&gt;; no writes for about 211 ms"],
+            [
+                "demo/a: x",
+                "demo/a: x; requested by alice from 10.0.0.7; reason: &lt;!here&gt;; no writes for about 211 ms",
+            ],
             receiver.Events.Select(body => (string?)body["text"])
         );
     }

@@ -57,7 +57,9 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
 
         foreach (var name in evidence.FindMissingMembers())
         {
-            _missing.Add(PrintableText.Escape($"all files of the member with the slot {name}: it has no key in the DCS"));
+            _missing.Add(
+                PrintableText.Escape($"all files of the member with the slot {name}: it has no key in the DCS")
+            );
         }
 
         _files["missing.txt"] = _redactor.RedactText(string.Concat(_missing.Select(line => line + "\n")));
