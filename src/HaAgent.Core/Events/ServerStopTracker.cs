@@ -27,8 +27,8 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
     private int _lastPid;
     private ServerStop? _stop;
 
-    /// <summary>The state of the write probe in the previous iteration.</summary>
-    private WriteHealth _lastHealth = new();
+    /// <summary>The last fault that the write probe has found, and when it was last seen.</summary>
+    private (WriteHealth Health, Instant SeenAt)? _lastFault;
 
     /// <summary>Whether the server has stopped by itself, and it is not known yet whether it has crashed.</summary>
     private bool _isCauseOpen;
@@ -52,6 +52,11 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
     public void Update(NodeView view, RuleDecision result)
     {
+        if (view.State.WriteHealth.HasFault)
+        {
+            _lastFault = (view.State.WriteHealth, view.At);
+        }
+
         if (_isServing && FindStop(view, result) is { } stop)
         {
             _isServing = false;
@@ -73,7 +78,6 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         }
 
         OnDecision(view, result);
-        _lastHealth = view.State.WriteHealth;
     }
 
     private void OnDecision(NodeView view, RuleDecision result)
@@ -211,9 +215,9 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
     private ServerStop WithWriteGap(NodeView view, ServerStop stop)
     {
-        // The exit of a hung postmaster clears its fault, but the writes stopped when the hang began.
-        var health = view.IsRunning() || view.State.WriteHealth.HasFault ? view.State.WriteHealth : _lastHealth;
-        if (!health.HasFault)
+        // The exit of a hung postmaster clears its fault, even before the agent notices the exit.
+        var maxAge = stop.IsFailure ? WriteHealth.RoundTime * 2 : TimeSpan.Zero;
+        if (_lastFault is not var (health, seenAt) || view.At > seenAt + maxAge)
         {
             return stop with { StoppedAt = view.At };
         }
@@ -222,8 +226,8 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         {
             Cause = $"{health.Description} on {view.Self}",
             IsFailure = true,
-            StoppedAt = view.At - health.FailingFor,
-            NotBefore = view.At - health.FailingFor - FaultNoticeDelay,
+            StoppedAt = seenAt - health.FailingFor,
+            NotBefore = seenAt - health.FailingFor - FaultNoticeDelay,
         };
     }
 

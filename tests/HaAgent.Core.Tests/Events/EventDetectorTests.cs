@@ -122,13 +122,16 @@ public sealed class EventDetectorTests : IEventSink
         Assert.Equal((EventKinds.Fence, "rule T1"), (_events[^1].Kind, _events[^1].Initiator.ToString()));
     }
 
-    [Fact]
-    public void DatesTheStopBack_WhenHungPostmasterIsKilled()
+    [Theory]
+    [InlineData(0.5, 31.5)]
+    [InlineData(5, 0)]
+    public void DatesTheStopBack_OnlyIfCrashEndsTheHang(double healthySeconds, double gapSeconds)
     {
         Step(Given.Primary());
         Step(Given.Primary().WithWriteFault(WriteFault.NoResponse));
-        Step(Exited(ControlState.InProduction));
-        Assert.Equal(_now - TimeSpan.FromSeconds(30), _stop!.StoppedAt);
+        Step(Given.Primary());
+        Step(Exited(ControlState.InProduction), seconds: healthySeconds);
+        Assert.Equal(_now - TimeSpan.FromSeconds(gapSeconds), _stop!.StoppedAt);
     }
 
     [Fact]
