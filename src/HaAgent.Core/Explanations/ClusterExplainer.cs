@@ -95,7 +95,7 @@ public static class ClusterExplainer
             _ => $"At least {bytes}",
         };
         return successors.All(successor => successor.HasAllCommits)
-            ? $"{amount} of WAL would be lost, but every acknowledged commit would be kept."
+            ? $"{amount} of WAL would be lost; acknowledged commits are protected."
             : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
     }
 
