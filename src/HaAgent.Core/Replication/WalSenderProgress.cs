@@ -24,6 +24,11 @@ public sealed record WalSenderProgress
 
     internal WalSenderProgress WithProbe(SqlReading.Answered sql)
     {
+        if (sql.QueriedAt == ProbedAt)
+        {
+            return this;
+        }
+
         var positions = sql
             .WalSenders.Where(sender => !sql.InRecovery && sender.Written.IsKnown)
             .Select(sender => KeyValuePair.Create(sender.Pid, Track(sender, sql)));
