@@ -115,7 +115,8 @@ internal sealed class EventDetector
             _ => null,
         };
 
-    /// <summary>The leader replaces such a standby at once, so the stall never lasts as a member's problem.</summary>
+    /// <summary>Records one event when a synchronous standby stops confirming WAL.</summary>
+    /// <remarks>The leader replaces that standby too quickly for <see cref="ProblemReporter"/> to record it.</remarks>
     private void ReportStalledSyncStandbys(NodeView view)
     {
         var progress = view.State.Replication;

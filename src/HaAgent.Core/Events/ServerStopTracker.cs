@@ -215,7 +215,8 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
     private ServerStop WithWriteGap(NodeView view, ServerStop stop)
     {
-        // The exit of a hung postmaster clears its fault, even before the agent notices the exit.
+        // When a hung postmaster is killed, the write probe can stop failing before the agent notices the crash.
+        // A fault that ended just before a failure therefore still counts toward the write gap.
         var maxAge = stop.IsFailure ? WriteHealth.RoundTime * 2 : TimeSpan.Zero;
         if (_lastFault is not var (health, seenAt) || view.At > seenAt + maxAge)
         {
@@ -224,7 +225,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
 
         return stop with
         {
-            Cause = $"{health.Description} on {view.Self}",
+            Cause = DescribeFault(health, view.Self),
             IsFailure = true,
             StoppedAt = seenAt - health.FailingFor,
             NotBefore = seenAt - health.FailingFor - FaultNoticeDelay,
@@ -312,7 +313,9 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             _ => $"on {view.Self}, {Render(view, reason)}",
         };
 
-    private static string DescribeFault(NodeView view) => $"{view.State.WriteHealth.Description} on {view.Self}";
+    private static string DescribeFault(NodeView view) => DescribeFault(view.State.WriteHealth, view.Self);
+
+    private static string DescribeFault(WriteHealth health, NodeName self) => $"{health.Description} on {self}";
 
     private static string Render(NodeView view, Reason reason) =>
         ReasonText.Render(view.Self, reason, view.At, isPaused: false);

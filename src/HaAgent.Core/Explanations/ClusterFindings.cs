@@ -37,7 +37,7 @@ internal static class ClusterFindings
             _ => null,
         };
 
-    /// <summary>Describes the WAL that a candidate has received, if its replay would delay a promotion.</summary>
+    /// <summary>Describes a candidate's replay lag if it would delay a promotion; otherwise returns null.</summary>
     public static string? FindReplayBacklog(MemberReport report)
     {
         if (report.Answer is not { Replayed.IsKnown: true, Tags.NoFailover: false } answer)

@@ -91,9 +91,14 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
                 return $"{subject} reports no replication state";
             }
 
-            if (!answer.IsStreaming || answer.IsWalReceiverHung)
+            if (!answer.IsStreaming)
             {
-                return answer.IsStreaming ? $"{subject} has a hung WAL receiver" : $"{subject} is not streaming";
+                return $"{subject} is not streaming";
+            }
+
+            if (answer.IsWalReceiverHung)
+            {
+                return $"{subject} has a hung WAL receiver";
             }
 
             if (HasStalled(name))
@@ -101,7 +106,7 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
                 return $"{subject} is connected, but has stopped receiving WAL";
             }
 
-            // A member follows the leader unless its tag names another standby.
+            // A member follows the leader unless its replicatefrom tag names another standby.
             var upstream = answer.Tags.ReplicateFrom;
             if (upstream == name || !Followers.Contains(upstream))
             {

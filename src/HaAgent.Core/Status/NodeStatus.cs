@@ -171,7 +171,7 @@ public sealed record NodeStatus
     /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
     public NodeView? View { get; init; }
 
-    /// <summary>The progress of the local WAL senders. Unlike the node's state, it covers asynchronous mode.</summary>
+    /// <summary>The write LSN of each connected standby, and when it last advanced. Used only for diagnosis.</summary>
     public WalSenderProgress WalSenders { get; init; } = WalSenderProgress.None;
 
     public bool IsPaused => Settings.Pause;

@@ -108,7 +108,8 @@ public static partial class SecretMask
         return isUnknownArgument || IsSecretPath(path) ? Text : MaskCredentials(text);
     }
 
-    /// <summary>A secret key also covers the values below it. The name of a slot is not such a key.</summary>
+    /// <summary>Returns whether the name of a setting, or of a section that contains it, suggests a secret.</summary>
+    /// <remarks>The names of replication slots, such as <c>token_changes</c>, are ignored.</remarks>
     private static bool IsSecretPath(ImmutableArray<string> path) =>
         path is ["slots", _, _, ..] ? path.Skip(2).Any(IsSecretKey) : path.Any(IsSecretKey);
 
