@@ -151,7 +151,11 @@ internal sealed class SimAgent
     /// <param name="reply">Receives an error message, or null on success.</param>
     public void HandleWalRequest(NodeName sender, WalChunk chunk, Action<string?> reply)
     {
-        if (_dcs?.Latest is not DcsReading.Available { Cluster: var cluster } || cluster.LeaderName != sender)
+        if (
+            _dcs?.Latest is not DcsReading.Available { Cluster: var cluster }
+            || cluster.LeaderName != sender
+            || Process.Host.RefusesWalTransfer
+        )
         {
             reply("403");
             return;

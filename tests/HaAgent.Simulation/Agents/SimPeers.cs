@@ -38,7 +38,7 @@ internal sealed class SimPeers(
         caller.After(caller.Host.ToSimulationTime(timeout), () => Complete("request timed out"));
         Network.Send(caller.Host.Name, target, () =>
         {
-            if (findAgent(target) is { Process.Host.HasExpiredCertificate: false } agent)
+            if (findAgent(target) is { Process.Host.AcceptsRestRequests: true } agent)
             {
                 agent.Process.Deliver(() =>
                     agent.HandleWalRequest(new(caller.Host.Name), chunk, error =>
@@ -65,7 +65,7 @@ internal sealed class SimPeers(
         caller.After(caller.Host.ToSimulationTime(timeout), () => Complete(null, "request timed out"));
         Network.Send(caller.Host.Name, target, () =>
         {
-            if (findAgent(target) is { Process.Host.HasExpiredCertificate: false } agent)
+            if (findAgent(target) is { Process.Host.AcceptsRestRequests: true } agent)
             {
                 agent.Process.Deliver(() =>
                     agent.HandleFailsafeRequest(new(caller.Host.Name), (promisedFor, detail) =>
@@ -91,6 +91,11 @@ internal sealed class SimPeers(
         );
         Network.Send(caller.Host.Name, target, () =>
         {
+            if (findHost(target) is { IsRestPortBlocked: true })
+            {
+                return;
+            }
+
             if (findAgent(target) is { Process.Host.HasExpiredCertificate: true })
             {
                 Reply(new PeerResponse.Unreachable(PeerFailure.TlsFailed));

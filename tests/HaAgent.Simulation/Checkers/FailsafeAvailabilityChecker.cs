@@ -68,7 +68,7 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantE
         node
             is {
                 IsDown: false,
-                Host: { IsFrozen: false, HasExpiredCertificate: false },
+                Host: { IsFrozen: false, AcceptsRestRequests: true },
                 Agent.Process.IsFrozen: false,
                 Server.Faults.IsDiskHung: false,
                 Guard.CannotStart: false

@@ -52,7 +52,7 @@ internal sealed class PeerReachability(SimCluster cluster)
     }
 
     private bool CanRespond(SimNode node) =>
-        node is { Host: { IsFrozen: false, HasExpiredCertificate: false }, Server.Faults.IsDiskHung: false }
+        node is { Host: { IsFrozen: false, AcceptsRestRequests: true }, Server.Faults.IsDiskHung: false }
         && ReportsPosition(node)
         && cluster.Etcd.Keyspace.Find(node.MemberKey) is not null;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Guard.Deadlines;
@@ -153,6 +154,13 @@ internal sealed class SimNode
     {
         IsDown = false;
         StartAgent();
+    }
+
+    /// <summary>Runs <c>pg_ctl stop -m smart</c> while a client is connected that never disconnects.</summary>
+    public void BeginSmartShutdown()
+    {
+        Server.Instance?.Transactions.Open(SimClient.Host);
+        Server.StopManually(StopMode.Smart);
     }
 
     /// <summary>Kills the server and deletes its data directory.</summary>

@@ -24,6 +24,15 @@ internal sealed class SimHost(SimWorld world, string name, double rate = 1)
     /// <summary>If true, the certificate of the REST API has expired, and requests from other members fail.</summary>
     public bool HasExpiredCertificate { get; set; }
 
+    /// <summary>If true, a firewall drops the requests of other members to the REST API.</summary>
+    public bool IsRestPortBlocked { get; set; }
+
+    /// <summary>True if requests from other members reach the agent, provided that the network delivers them.</summary>
+    public bool AcceptsRestRequests => !HasExpiredCertificate && !IsRestPortBlocked;
+
+    /// <summary>If true, the REST API refuses <c>POST /wal</c>, as with an allowlist that lacks the members.</summary>
+    public bool RefusesWalTransfer { get; set; }
+
     /// <summary><c>CLOCK_BOOTTIME</c> in ticks of 100 ns. Values from different hosts are not comparable.</summary>
     public long Boottime => _initialUptime.Ticks + (long)(World.Time.Now.Ticks * Rate);
 

@@ -118,6 +118,8 @@ internal sealed class SimReplicationStream
             }
         });
 
+    private bool IsReceiverWorking => _isReceiverOpen && !_receiver.Receiver.IsHung;
+
     private SimWorld World => _receiver.Server.World;
 
     private string SenderHost => _sender.Server.Host.Name;
@@ -185,7 +187,7 @@ internal sealed class SimReplicationStream
 
     private void Receive(WalBranch branch, Lsn limit)
     {
-        if (!_isReceiverOpen)
+        if (!IsReceiverWorking)
         {
             return;
         }
@@ -206,7 +208,7 @@ internal sealed class SimReplicationStream
 
     private void Reply(Lsn limit)
     {
-        if (!_isReceiverOpen)
+        if (!IsReceiverWorking)
         {
             return;
         }
@@ -248,7 +250,7 @@ internal sealed class SimReplicationStream
 
         var isConnected = World.Network.AreConnected(ReceiverHost, SenderHost);
         var areBothRunning = !IsSenderFrozen && !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen;
-        var isOpen = _isSenderOpen && _isReceiverOpen;
+        var isOpen = _isSenderOpen && IsReceiverWorking;
         if (isOpen && isConnected && areBothRunning)
         {
             _lastReplyAt = World.Time.Now;
@@ -309,7 +311,7 @@ internal sealed class SimReplicationStream
 
     private void CloseReceiver()
     {
-        if (_isReceiverOpen)
+        if (IsReceiverWorking)
         {
             _isReceiverOpen = false;
             _receiver.Receiver.OnConnectionLost(this);

@@ -30,6 +30,9 @@ internal sealed class SimServerFaults(SimRandom random)
     /// <summary>While true, every promotion hangs, even without recovery commands.</summary>
     public bool DoPromotionsHang { get; set; }
 
+    /// <summary>While true, every new postmaster exits at once. A running server is not affected.</summary>
+    public bool CannotStart { get; set; }
+
     public bool FailNextBackup { get; set; }
     public bool FailNextRewind { get; set; }
 

@@ -10,6 +10,9 @@ namespace HaAgent.Simulation.Postgres;
 /// </remarks>
 internal sealed class SimShutdown(SimServerInstance instance)
 {
+    /// <summary>In an immediate shutdown, the postmaster kills the children that remain after this time.</summary>
+    private static readonly TimeSpan KillChildrenAfter = TimeSpan.FromSeconds(5);
+
     private bool _isWaitingForSenders;
     private bool _haveClientsExited;
 
@@ -46,9 +49,8 @@ internal sealed class SimShutdown(SimServerInstance instance)
         switch (mode)
         {
             case StopMode.Immediate:
-                instance.Schedule(Server.Faults.NextImmediateShutdownTime(), () =>
-                    instance.Terminate("immediate stop")
-                );
+                var duration = instance.Receiver.IsHung ? KillChildrenAfter : Server.Faults.NextImmediateShutdownTime();
+                instance.Schedule(duration, () => instance.Terminate("immediate stop"));
                 instance.Transactions.EndSessions();
                 instance.HasClients = false;
                 break;
@@ -100,6 +102,13 @@ internal sealed class SimShutdown(SimServerInstance instance)
         _haveClientsExited = true;
         instance.HasClients = false;
         instance.Transactions.EndSessions();
+        if (instance.Receiver.IsHung)
+        {
+            WaitReason = "the walreceiver to exit";
+            Server.RaiseChanged();
+            return;
+        }
+
         instance.Receiver.Stop();
         WaitReason = "the shutdown checkpoint";
         Server.RaiseChanged();

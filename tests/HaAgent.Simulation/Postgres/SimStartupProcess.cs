@@ -37,6 +37,10 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             {
                 instance.Terminate("found no usable data directory");
             }
+            else if (Server.Faults.CannotStart)
+            {
+                instance.Terminate("could not load a library");
+            }
             else
             {
                 Recover();
@@ -64,7 +68,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             return;
         }
 
-        if (WaitsForRestoreCommand || Server.Faults.DoPromotionsHang)
+        if (WaitsForRestoreCommand || Server.Faults.DoPromotionsHang || instance.Receiver.IsHung)
         {
             instance.Schedule(HangCheckInterval, Promote);
             return;

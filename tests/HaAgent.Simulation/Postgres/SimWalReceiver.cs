@@ -46,6 +46,12 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     public bool IsPaused { get; private set; }
 
+    /// <summary>
+    /// True while the walreceiver alone hangs. It still appears to be streaming, and it blocks a promotion, a fast
+    /// shutdown and a change of the upstream, which all wait for it to exit.
+    /// </summary>
+    public bool IsHung { get; private set; }
+
     /// <summary>Why the standby is not streaming, as the server log would show.</summary>
     public string Problem { get; private set; } = "";
 
@@ -75,10 +81,13 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
         Connect(TimeSpan.Zero);
     }
 
+    /// <summary>Hangs the walreceiver until it is killed. Returns false if there is no such process.</summary>
+    public bool TryHang() => IsHung = _stream is not null;
+
     /// <summary>Reconnects after a change of <c>primary_conninfo</c> or <c>primary_slot_name</c>.</summary>
     public void Reload()
     {
-        if (_isRunning)
+        if (_isRunning && !IsHung)
         {
             Disconnect();
             Flush(Directory.Written); // A walreceiver flushes its WAL before it exits.
@@ -98,7 +107,8 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// <summary>Replays WAL that the agent has written to <c>pg_wal</c>.</summary>
     public void AddLocalWal(WalBranch branch, Lsn end)
     {
-        if (end > Directory.Written)
+        // The startup process does not read pg_wal while it waits for a walreceiver.
+        if (end > Directory.Written && !IsHung)
         {
             (Directory.Branch, Directory.Written) = (branch, end);
             Flush(end);
@@ -107,7 +117,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     public void Stop()
     {
-        _isRunning = false;
+        _isRunning = IsHung = false;
         _nextAttempt?.Cancel();
         Disconnect();
     }

@@ -67,6 +67,22 @@ internal sealed partial class ScenarioRunner
         (@"(\w+)'s PostgreSQL is started manually as a standby", (runner, groups) =>
             StartAsStandby(runner.GetNode(groups[1].Value).Server)
         ),
+        (@"(\w+)'s WAL receiver hangs", (runner, groups) => HangWalReceiver(runner.GetNode(groups[1].Value))),
+        (@"(\w+)'s PostgreSQL cannot start", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Faults.CannotStart = true
+        ),
+        (@"a client holds a smart shutdown of (\w+) open", (runner, groups) =>
+            runner.GetNode(groups[1].Value).BeginSmartShutdown()
+        ),
+        (@"(\w+)'s REST port is blocked", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Host.IsRestPortBlocked = true
+        ),
+        (@"(\w+) refuses WAL transfers", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Host.RefusesWalTransfer = true
+        ),
+        ("the leader key is emptied manually", (runner, _) =>
+            runner.EditLeaderKey(() => runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", ""))
+        ),
         (@"(\w+)'s restore_command hangs", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.IsRestoreCommandHung = true
         ),
@@ -143,6 +159,14 @@ internal sealed partial class ScenarioRunner
         for (var i = 0; i < count; i++)
         {
             Cluster.Etcd.Faults.DelayNextReply(node.Name, ParseRequestType("keepalive"), delay);
+        }
+    }
+
+    private static void HangWalReceiver(SimNode node)
+    {
+        if (node.Server.Instance?.Receiver.TryHang() != true)
+        {
+            throw new ScenarioException($"{node} is not streaming");
         }
     }
 

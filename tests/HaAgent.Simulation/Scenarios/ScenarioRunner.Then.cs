@@ -53,6 +53,7 @@ internal sealed partial class ScenarioRunner
                 ? null
                 : $"{runner.Cluster.Leader ?? "no node"} is the leader"
         ),
+        ("the leader serves clients", (runner, _) => runner.CheckLeaderServesClients()),
         ("no server accepts writes", (runner, _) =>
             runner.Cluster.Nodes.FirstOrDefault(node => node.Server.IsWritable) is { } node ? $"{node} does" : null
         ),
@@ -148,6 +149,18 @@ internal sealed partial class ScenarioRunner
             .All.Where(kind => decision == kind.Reason.ToString() || decision == kind.ToString())
             .ToList();
         return kinds.Count > 0 ? kinds : throw new ScenarioException($"unknown decision: {decision}");
+    }
+
+    private string? CheckLeaderServesClients()
+    {
+        if (Cluster.LeaderNode is not { Server.Instance: { IsInRecovery: false, CanServeNewConnections: true } } leader)
+        {
+            return "no leader accepts new connections as a primary";
+        }
+
+        return _lastAck.GetValueOrDefault(leader.Server)?.At > World.Time.Now - TimeSpan.FromSeconds(1)
+            ? null
+            : $"{leader} acknowledges no writes";
     }
 
     private string? CheckLastRefusal(string expected)

@@ -171,14 +171,21 @@ internal sealed partial class ScenarioRunner
         };
 
     /// <summary>
-    /// Assigns aliases to nodes: <c>A be the leader, B and C the replicas</c>, or in an empty cluster <c>A be the
-    /// bootstrapping node</c>.
+    /// Assigns aliases to nodes: <c>A be the leader, B and C the replicas</c>, <c>B be the synchronous standby</c>, or
+    /// in an empty cluster <c>A be the bootstrapping node</c>.
     /// </summary>
     private void RunLet(string text)
     {
         if (text.EndsWith(" be the bootstrapping node", StringComparison.Ordinal))
         {
             WaitForBootstrap(text.Split(' ')[0]);
+            return;
+        }
+
+        if (text.EndsWith(" be the synchronous standby", StringComparison.Ordinal))
+        {
+            var sync = Cluster.Etcd.Find(SimCluster.Prefix + "sync") ?? throw new ScenarioException("/sync is missing");
+            _nodesByAlias[text.Split(' ')[0]] = Cluster.Find(SyncKeyValue.Parse(sync.Value).Standbys[0])!;
             return;
         }
 
