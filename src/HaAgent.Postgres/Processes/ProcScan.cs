@@ -243,6 +243,12 @@ internal static class ProcScan
     /// <summary>Whether the process is running or is waiting for a CPU (state R).</summary>
     public static bool IsRunnable(int pid) => ReadStatFields(pid) is ["R", ..];
 
+    /// <summary>
+    /// Whether the process sleeps on a semaphore, which is how PostgreSQL waits for a lightweight lock. A wait for a
+    /// lock on a table uses a latch instead. False if the kernel does not report where a process sleeps.
+    /// </summary>
+    public static bool IsWaitingForSemaphore(int pid) => ReadProcFile(pid, "wchan").AsSpan().IndexOf("futex"u8) >= 0;
+
     /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
     public static bool IsBlockedOnDisk(int pid) => ReadStatFields(pid) is ["D", ..];
 

@@ -17,7 +17,7 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
     private readonly DiskThread _thread = new(clock);
 
     /// <summary>Opens a connection, and waits until the backend has closed it.</summary>
-    /// <returns>False after a timeout or an error, and if the PID file has no usable address.</returns>
+    /// <returns>False after a timeout or an error.</returns>
     public async Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout)
     {
         try
@@ -34,13 +34,9 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
 
     private static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)
     {
-        if (GetEndpoint(pidFile) is not { } endpoint)
-        {
-            return false;
-        }
-
         try
         {
+            var endpoint = GetEndpoint(pidFile);
             using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
             socket.SendTimeout = socket.ReceiveTimeout = Math.Max(1, (int)timeout.TotalMilliseconds);
             socket.Connect(endpoint);
@@ -55,17 +51,20 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <remarks>Host names are not resolved, because that could block for much longer than the timeout.</remarks>
-    private static EndPoint? GetEndpoint(PostmasterPidFile pidFile)
+    private static EndPoint GetEndpoint(PostmasterPidFile pidFile)
     {
         var directory = pidFile.SocketDirectory;
-        if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, pidFile.Port))
+        var path = SocketDirectories.GetSocketPath(directory, pidFile.Port);
+        if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, pidFile.Port) && File.Exists(path))
         {
-            return new UnixDomainSocketEndPoint(SocketDirectories.GetSocketPath(directory, pidFile.Port));
+            return new UnixDomainSocketEndPoint(path);
         }
 
         // Linux routes a connection to 0.0.0.0 or :: to the loopback address.
-        var host = pidFile.ListenAddress is "*" or "localhost" ? "127.0.0.1" : pidFile.ListenAddress;
-        return IPAddress.TryParse(host, out var address) ? new IPEndPoint(address, pidFile.Port) : null;
+        var host = pidFile.ListenAddress is "" or "*" or "localhost" ? "127.0.0.1" : pidFile.ListenAddress;
+        return new IPEndPoint(
+            IPAddress.TryParse(host, out var address) ? address : Dns.GetHostAddresses(host)[0],
+            pidFile.Port
+        );
     }
 }

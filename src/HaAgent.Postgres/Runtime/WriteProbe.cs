@@ -140,7 +140,11 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
         _childrenBeforeLogin ??= ProcScan.ListChildren(pid);
         var childTicks = ProcScan.GetExitedChildrenCpuTicks(pid);
-        var outcome = await _connection.CheckAsync(monitor.PidFile, deadline);
+        var loginCheck = _connection.CheckAsync(monitor.PidFile, deadline);
+        await TaskWait.WaitForAnyAsync(context.Clock, (deadline - context.Now) / 4, CancellationToken.None, loginCheck);
+        var isOnlyLoginDelayed =
+            !loginCheck.IsCompleted && await RespondsWithoutLoginAsync(pid, _childrenBeforeLogin, deadline);
+        var outcome = await loginCheck;
         if (context.Postmaster.Process != process)
         {
             return WriteFault.None;
@@ -150,7 +154,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         {
             // A postmaster that reaps backends is working through a flood of connections.
             var hasReaped = ProcScan.GetExitedChildrenCpuTicks(pid) != childTicks;
-            return hasReaped || IsLoginWaitingForCpu(pid, _childrenBeforeLogin)
+            return isOnlyLoginDelayed || hasReaped || IsLoginWaitingForCpu(pid, _childrenBeforeLogin)
                 ? WriteFault.None
                 : WriteFault.NoResponse;
         }
@@ -162,6 +166,35 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         }
 
         return IsWalStalled(outcome.AwaitedWal, pid) ? WriteFault.WalStalled : WriteFault.None;
+    }
+
+    /// <summary>
+    /// Returns whether the server works although the probe's login is pending. The login then waits for something that
+    /// a restart must not end, such as a lock on a system catalog or an authentication server.
+    /// </summary>
+    private async Task<bool> RespondsWithoutLoginAsync(
+        int postmasterPid,
+        List<int> childrenBeforeLogin,
+        Instant deadline
+    )
+    {
+        if (
+            monitor.PidFile is not { } pidFile
+            || !await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(deadline - context.Now))
+        )
+        {
+            return false;
+        }
+
+        // If a hung process holds a lightweight lock, all new backends wait for it, and so do the open sessions.
+        var newBackends = ProcScan
+            .ListChildren(postmasterPid)
+            .Except(childrenBeforeLogin)
+            .Where(child => ProcScan.GetTitle(child).Length > 0)
+            .ToList();
+        var areAllBlocked = newBackends.Count > 0 && newBackends.TrueForAll(ProcScan.IsWaitingForSemaphore);
+        return !areAllBlocked
+            || (await monitor.ProbeAsync(deadline, CancellationToken.None)).Sql is SqlReading.Answered;
     }
 
     /// <summary>Returns whether the postmaster or one of its new backends is runnable.</summary>

@@ -21,90 +21,65 @@ internal sealed record ConnectionOutcome(
 
 /// <summary>Checks that the local server responds to a new connection. Calls must not overlap.</summary>
 /// <remarks>
-/// The first attempt has no timeout, so that even a very slow login counts as a response. While it is pending, further
-/// attempts run one at a time, so that a single stuck backend does not count as a hung server.
+/// An attempt has no timeout, and only one runs at a time. A backend that waits for a lock does not notice that its
+/// client has left, so abandoned attempts would use up the server's connections.
 /// </remarks>
 internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvider clock) : IDisposable
 {
     private const string ApplicationName = "HaAgent write probe";
-    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
 
     private CancellationTokenSource _cancellation = new();
-    private Task<ConnectionOutcome>? _first;
-    private Task<ConnectionOutcome>? _retry;
+    private Task<ConnectionOutcome>? _attempt;
     private NpgsqlDataSource? _dataSource;
     private (PostmasterPidFile?, PostgresEffectiveConfiguration?) _dataSourceInputs;
 
     /// <summary>Starts an attempt if necessary, and waits for an outcome until the deadline.</summary>
     public async Task<ConnectionOutcome> CheckAsync(PostmasterPidFile? pidFile, Instant deadline)
     {
-        if (_first is { IsCompleted: false })
-        {
-            _retry ??= ConnectAsync(pidFile, RetryTimeout, _cancellation.Token);
-        }
-
-        _first ??= ConnectAsync(pidFile, Timeout.InfiniteTimeSpan, _cancellation.Token);
-        await TaskWait.WaitForAnyAsync(
-            clock,
-            deadline - Instant.Now(clock),
-            CancellationToken.None,
-            _first,
-            _retry ?? _first
-        );
-        var outcomes = new[] { await TakeIfCompletedAsync(_first), await TakeIfCompletedAsync(_retry) };
-        if (outcomes.FirstOrDefault(outcome => outcome is { HasResponded: true }) is not { } response)
+        var attempt = _attempt ??= ConnectAsync(pidFile, _cancellation.Token);
+        await TaskWait.WaitForAnyAsync(clock, deadline - Instant.Now(clock), CancellationToken.None, attempt);
+        if (!attempt.IsCompleted)
         {
             return new ConnectionOutcome(HasResponded: false);
         }
 
-        Reset();
-        return response;
+        _attempt = null;
+        return await attempt;
     }
 
-    /// <summary>Abandons the pending attempts.</summary>
+    /// <summary>Abandons the pending attempt.</summary>
     public void Reset()
     {
-        if (_first is not null || _retry is not null)
+        if (_attempt is not null)
         {
-            CancelAttempts();
-            (_cancellation, _first, _retry) = (new CancellationTokenSource(), null, null);
+            CancelAttempt();
+            (_cancellation, _attempt) = (new CancellationTokenSource(), null);
         }
     }
 
     public void Dispose()
     {
-        CancelAttempts();
+        CancelAttempt();
         _dataSource?.Dispose();
     }
 
-    private void CancelAttempts()
+    private void CancelAttempt()
     {
         _cancellation.Cancel();
         _cancellation.Dispose();
     }
 
-    private async Task<ConnectionOutcome?> TakeIfCompletedAsync(Task<ConnectionOutcome>? attempt)
-    {
-        if (attempt is not { IsCompleted: true })
-        {
-            return null;
-        }
-
-        _first = _first == attempt ? null : _first;
-        _retry = _retry == attempt ? null : _retry;
-        return await attempt;
-    }
-
-    private async Task<ConnectionOutcome> ConnectAsync(
-        PostmasterPidFile? pidFile,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
+    private async Task<ConnectionOutcome> ConnectAsync(PostmasterPidFile? pidFile, CancellationToken cancellationToken)
     {
         try
         {
             var source = new SessionSource(() => GetDataSource(pidFile)) { IsShared = true };
-            await using var session = await SqlSession.OpenAsync(source, clock, timeout, cancellationToken);
+            await using var session = await SqlSession.OpenAsync(
+                source,
+                clock,
+                Timeout.InfiniteTimeSpan,
+                cancellationToken
+            );
             var rows = await session.QueryAsync(PostgresQueries.AwaitedWal);
             return new ConnectionOutcome(HasResponded: true, AwaitedWal: rows[0][0] as string);
         }
@@ -126,7 +101,7 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
         if (_dataSource is null || inputs != _dataSourceInputs)
         {
             var previous = _dataSource;
-            _dataSource = connections.CreateLocalSourceWithoutTimeouts(pidFile, ApplicationName);
+            _dataSource = connections.CreateProbeSource(pidFile, ApplicationName, statementTimeoutMs: 0);
             _dataSourceInputs = inputs;
             previous?.Dispose();
         }

@@ -56,11 +56,17 @@ internal sealed class PostgresConnections(
         );
 
     /// <summary>
-    /// Like <see cref="CreateLocalSource"/>, but neither connecting nor a statement has a time limit.
+    /// Like <see cref="CreateLocalSource"/>, but connecting has no time limit, and a statement that waits for a lock
+    /// fails early enough for the probe to keep its connection.
     /// </summary>
-    public NpgsqlDataSource CreateLocalSourceWithoutTimeouts(Control.PostmasterPidFile? pidFile, string applicationName)
+    public NpgsqlDataSource CreateProbeSource(
+        Control.PostmasterPidFile? pidFile,
+        string applicationName,
+        int statementTimeoutMs
+    )
     {
-        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs: 0, database: null);
+        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database: null);
+        builder.Options += " -c lock_timeout=500";
         builder.Timeout = 0;
         return Build(builder, configuration().Local.Superuser);
     }

@@ -2,6 +2,7 @@ using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
 using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
@@ -11,8 +12,10 @@ namespace HaAgent.Postgres.Sql;
 /// caller must not run two probes concurrently.
 /// </summary>
 /// <remarks>
-/// A probe returns by its deadline even if the server hangs. A connection that misses the deadline is abandoned and
-/// closed in the background. If all ordinary connections are in use, the probe uses a replication connection.
+/// A probe returns by its deadline even if the server hangs. A connection whose query misses the deadline is abandoned
+/// and closed in the background. An unfinished login is kept for the next probe: it may be waiting for a lock, and
+/// would occupy a connection even if it were abandoned. If all ordinary connections are in use, the probe uses a
+/// replication connection.
 /// </remarks>
 internal sealed class PostgresProbe(
     PostgresConnections connections,
@@ -47,17 +50,25 @@ internal sealed class PostgresProbe(
             return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
         }
 
-        // Reconnect if the server process has changed. Also reconnect if the session was opened before the PID file was
-        // read, because such a session lacks the options that depend on the server version.
-        var session = _session is { } open && open.Process.Equals(process) ? open : null;
+        // Reconnect if the server process has changed, or if the login has failed since the last probe. Also reconnect
+        // if the session was opened before the PID file was read, because such a session lacks the options that depend
+        // on the server version.
+        var session = _session is { Login.IsFaulted: false } open && open.Process.Equals(process) ? open : null;
         if (session is null || (pidFile is not null && !session.WasOpenedWithPidFile))
         {
             Abandon();
-            session = new Session(process, connections.CreateLocalSource(pidFile, ApplicationName, StatementTimeoutMs))
+            session = new Session(process, connections.CreateProbeSource(pidFile, ApplicationName, StatementTimeoutMs))
             {
                 WasOpenedWithPidFile = pidFile is not null,
             };
             _session = session;
+        }
+
+        await TaskWait.WaitForAnyAsync(clock, remaining, CancellationToken.None, session.Login);
+        remaining = deadline - Instant.Now(clock);
+        if (!session.Login.IsCompleted || remaining <= TimeSpan.Zero)
+        {
+            return (new SqlReading.Unknown("the login timed out"), 0);
         }
 
         using var timeout = new CancellationTokenSource(remaining, clock);
@@ -107,7 +118,7 @@ internal sealed class PostgresProbe(
             Abandon(session);
             return (new SqlReading.Rejecting(queriedAt), 0);
         }
-        catch (PostgresException e) when (e.SqlState == QueryCanceledState)
+        catch (PostgresException e) when (e.SqlState is QueryCanceledState or PostgresErrorCodes.LockNotAvailable)
         {
             // The statement timed out, but the connection is still usable.
             return (new SqlReading.Unknown(e.MessageText), 0);
@@ -151,7 +162,7 @@ internal sealed class PostgresProbe(
     {
         try
         {
-            session.Command ??= await session.OpenAsync(timeout);
+            session.Command ??= await session.PrepareAsync(timeout);
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.TooManyConnections)
         {
@@ -182,7 +193,7 @@ internal sealed class PostgresProbe(
 
     private sealed class Session(object process, NpgsqlDataSource source)
     {
-        private NpgsqlConnection? _connection;
+        public Task<NpgsqlConnection> Login { get; } = source.OpenConnectionAsync().AsTask();
 
         public object Process { get; } = process;
 
@@ -190,11 +201,9 @@ internal sealed class PostgresProbe(
 
         public NpgsqlCommand? Command { get; set; }
 
-        public async Task<NpgsqlCommand> OpenAsync(CancellationToken timeout)
+        public async Task<NpgsqlCommand> PrepareAsync(CancellationToken timeout)
         {
-            _connection = source.CreateConnection();
-            await _connection.OpenAsync(timeout);
-            var command = new NpgsqlCommand(PostgresQueries.Probe, _connection);
+            var command = new NpgsqlCommand(PostgresQueries.Probe, await Login);
             await command.PrepareAsync(timeout);
             return command;
         }
@@ -212,13 +221,11 @@ internal sealed class PostgresProbe(
             {
                 try
                 {
-                    await pending;
-                    if (_connection is { } connection)
+                    await using (source)
                     {
-                        await connection.DisposeAsync();
+                        await pending;
+                        await (await Login).DisposeAsync();
                     }
-
-                    await source.DisposeAsync();
                 }
                 catch (Exception e)
                     when (e

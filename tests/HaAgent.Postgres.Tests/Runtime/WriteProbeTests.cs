@@ -104,6 +104,38 @@ public class WriteProbeTests
         Assert.Equal(WriteFault.None, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(0.1))).Server);
     }
 
+    [Theory]
+    [InlineData("pg_class")]
+    [InlineData("pg_authid")]
+    public async Task SucceedsWithoutUsingUpConnections_WhileLoginsWaitForCatalogLock(string catalog)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var source = a.CreateDataSource();
+        await using var holder = await source.OpenConnectionAsync(TestServer.Cancellation);
+        await using var takeLock = new NpgsqlCommand(
+            $"""
+            BEGIN;
+            LOCK {catalog};
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'Patroni heartbeat'
+            """,
+            holder
+        );
+        await takeLock.ExecuteNonQueryAsync(TestServer.Cancellation);
+
+        for (var round = 0; round < 6; round++)
+        {
+            var status = a.Server.ProbeAsync(TestServer.DeadlineIn(1), TestServer.Cancellation);
+            Assert.Equal(WriteFault.None, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server);
+            await status;
+        }
+
+        var processes = LinuxProcesses.FindByWorkingDirectory(a.Options.DataDirectory);
+        Assert.InRange(processes.Count(process => process.Title.EndsWith(" waiting", StringComparison.Ordinal)), 0, 3);
+        await WhileSuspendedAsync(a.Pid, async () =>
+            Assert.Equal(WriteFault.NoResponse, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server)
+        );
+    }
+
     [Fact]
     public async Task Succeeds_WhenServerRefusesTheLogin()
     {
