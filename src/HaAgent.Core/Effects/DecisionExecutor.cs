@@ -5,6 +5,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 
@@ -166,11 +167,17 @@ internal sealed class DecisionExecutor(
             loop.Node.Apply(new StepDownStarted(view.At));
         }
 
+        var hasWriteFault = isSteppingDown || fence.Reason.Id == ReasonId.RestartingHungServer;
+        if (hasWriteFault && view.State.WriteHealth.Fault.IsProcessHang())
+        {
+            loop.Node.Apply(new HungServerFenced(view.At, StepDownPolicy.CountRecurrences(view)));
+        }
+
         // After a start timeout, a write fault, a stalled promotion, or a lease that is about to expire, the lease can
         // still be renewed and reused. In all other cases the lease must not be reused.
         var mayKeepLease =
             hasStartTimedOut
-            || isSteppingDown
+            || hasWriteFault
             || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
         if (fence.Reason.Id == ReasonId.PromotionStalled)
         {

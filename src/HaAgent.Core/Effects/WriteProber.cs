@@ -81,6 +81,11 @@ internal sealed partial class WriteProber(
                     fallback: default
                 )
                 : default;
+        if (result.Server == WriteFault.ShuttingDown && IsStoppedByAgent(getView() ?? view))
+        {
+            result = result with { Server = WriteFault.None };
+        }
+
         if (result == default && before.FailingFor == TimeSpan.Zero && _loggedFault == WriteFault.None)
         {
             return;
@@ -89,6 +94,9 @@ internal sealed partial class WriteProber(
         loop.Node.ApplyAndWake(new WritesProbed(result));
         LogChange(loop.Node.State.WriteHealth.Fault);
     }
+
+    private static bool IsStoppedByAgent(NodeView view) =>
+        view.Job is { Spec.StopsServer: true } || view.State.Server.IsBeingFenced || view.IsExitingForHandover();
 
     private void LogChange(WriteFault fault)
     {

@@ -309,7 +309,9 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             ReasonId.LockHeldByOtherMember => $"the leader key was changed from {view.Self} to {reason.Facts.Node}",
             ReasonId.GuardFired =>
                 $"the lease guard on {view.Self} stopped PostgreSQL, because the agent hung or was not running",
-            ReasonId.WriteFaultTimedOut or ReasonId.ShutdownHangs => DescribeFault(view),
+            ReasonId.WriteFaultTimedOut or ReasonId.RestartingHungServer or ReasonId.ShutdownHangs => DescribeFault(
+                view
+            ),
             _ => $"on {view.Self}, {Render(view, reason)}",
         };
 

@@ -24,7 +24,7 @@ public sealed record PromotionProgress
     /// <summary>Whether a promotion has stalled, after which the server runs without recovery commands.</summary>
     public bool HasStalled { get; private init; }
 
-    /// <summary>Whether the server was fenced because of a stall, and no job has ended since.</summary>
+    /// <summary>Whether the server was fenced because of a stall or a hang, and no job has ended since.</summary>
     public bool IsInterrupted { get; private init; }
 
     /// <summary>Whether this node abstains after repeated failures, and so publishes <c>nofailover</c>.</summary>
@@ -67,6 +67,8 @@ public sealed record PromotionProgress
         var hasProgressed = ProgressAt is not null && Activity is { } previous && previous != sample.Activity;
         return this with { Activity = sample.Activity, ProgressAt = hasProgressed ? sample.At : ProgressAt };
     }
+
+    internal PromotionProgress WithInterruption() => this with { IsInterrupted = true };
 
     internal PromotionProgress WithStall() =>
         this with

@@ -51,7 +51,7 @@ public static class Decider
         },
         new(
             "Write faults",
-            "Evaluated in every iteration, these rules stop a server that hangs or cannot take writes, and fail over.",
+            "Evaluated in every iteration, these rules stop a server that hangs or cannot take writes, and fail over or restart it.",
             _ => true,
             WriteFaultRules.All
         )

@@ -163,6 +163,11 @@ public sealed partial record NodeState
             },
             WritesProbed probed => this with { WriteHealth = WriteHealth.WithResult(probed.Result) },
             StepDownStarted started => this with { WriteHealth = WriteHealth.WithStepDown(started.At) },
+            HungServerFenced fenced => this with
+            {
+                WriteHealth = WriteHealth.WithHangFenced(fenced),
+                PromotionProgress = PromotionProgress.WithInterruption(),
+            },
             HungServerKilled killed => this with
             {
                 WriteHealth = WriteHealth.WithKill(killed.At),

@@ -7,19 +7,46 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Policy;
 
-/// <summary>Decides whether a leader whose server cannot take writes should fail over to another member.</summary>
-/// <remarks>See docs/adr/0038-write-probe.md.</remarks>
+/// <summary>Decides when a server with a write fault is stopped, and whether its leader fails over.</summary>
+/// <remarks>See docs/adr/0038-write-probe.md and docs/adr/0058-every-wait-ends.md.</remarks>
 internal static class StepDownPolicy
 {
+    /// <summary>A restart in place is given up when the hang has returned this many times in a row.</summary>
+    private const int MaxRecurrences = 2;
+
+    /// <summary>The backoff ends at 16 times <c>unwritable_timeout</c>.</summary>
+    private const int MaxDoublings = 4;
+
     /// <summary>Returns whether the last voluntary failover is more recent than the minimum interval.</summary>
     public static bool IsTooSoon(NodeView view) =>
         view.State.LastVoluntaryFailover is { } last && view.At < last.SeenAt + view.Settings.StepDown.MinInterval;
 
-    /// <summary>Returns whether this node should step down now, provided that it has a successor.</summary>
-    public static bool IsDue(NodeView view) =>
-        view.State.WriteHealth.HasFault && view.HoldsLock() && FindDelay(view) is null;
+    /// <summary>Returns whether the fault has lasted long enough for a failover or a restart.</summary>
+    public static bool IsDue(NodeView view) => view.State.WriteHealth.HasFault && FindDelay(view) is null;
 
-    /// <summary>Describes the fault and, on the leader, what follows from it.</summary>
+    /// <inheritdoc cref="WriteHealth.CountRecurrences"/>
+    public static int CountRecurrences(NodeView view) =>
+        view.State.WriteHealth.CountRecurrences(view.At, minUptime: view.Settings.UnwritableTimeout);
+
+    /// <summary>Returns whether the leader restarts its hung server even if another member could take over.</summary>
+    public static bool PrefersRestart(NodeView view) =>
+        view.State.WriteHealth.Fault.IsProcessHang()
+        && CountRecurrences(view) < MaxRecurrences
+        && (IsTooSoon(view) || IsAwaitingPromotion(view));
+
+    /// <summary>
+    /// Returns whether the leader's stopped primary can be expected to serve again after a start. A failover must then
+    /// lose no commit.
+    /// </summary>
+    public static bool CanRecoverInPlace(NodeView view)
+    {
+        var health = view.State.WriteHealth;
+        var keepsHanging =
+            health.LastHang is { Recurrences: >= MaxRecurrences } last && last.At >= health.SteppingDownSince;
+        return view.Directory() is { IsCrashedPrimary: true } && !health.HasFault && !keepsHanging;
+    }
+
+    /// <summary>Describes the fault and what follows from it.</summary>
     /// <returns>The reason for the log and for <c>haagentctl list</c>; null if there is no fault.</returns>
     public static Reason? Describe(NodeView view)
     {
@@ -28,22 +55,17 @@ internal static class StepDownPolicy
             return null;
         }
 
-        if (!view.HasValidAuthority())
+        var delay = FindDelay(view);
+        if (view.State.WriteHealth.Fault.IsProcessHang() && delay is null or ReasonId.WriteFaultAwaitsTimeout)
         {
-            return CreateReason(view, ReasonId.WriteProbeFailed);
+            var reason = CreateReason(view, ReasonId.WriteFaultAwaitsRestart);
+            var mayFailOver = view.HoldsLock() && !PrefersRestart(view);
+            return reason with { Facts = reason.Facts with { Node = mayFailOver ? view.Self : NodeName.None } };
         }
 
-        var delay = FindDelay(view);
-        if (delay == ReasonId.WriteFaultTooSoon && view.State.LastVoluntaryFailover is { } last)
+        if (!view.HasValidAuthority() || view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
         {
-            var interval = view.Settings.StepDown.MinInterval;
-            var facts = new Facts
-            {
-                Text = view.State.WriteHealth.Description,
-                OtherText = FormattableString.Invariant($"{interval.TotalSeconds:0} s"),
-                Remaining = last.SeenAt + interval - view.At,
-            };
-            return new Reason(ReasonId.WriteFaultTooSoon, facts);
+            return CreateReason(view, ReasonId.WriteProbeFailed);
         }
 
         var peers = Candidates.GetSwitchoverTargets(view);
@@ -58,7 +80,7 @@ internal static class StepDownPolicy
     }
 
     public static Reason CreateReason(NodeView view, ReasonId id) =>
-        new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = view.Settings.UnwritableTimeout });
+        new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = GetTimeout(view) });
 
     /// <summary>Returns whether the last poll shows that a healthy member would win an election.</summary>
     /// <param name="peers">The members that could be elected.</param>
@@ -79,7 +101,7 @@ internal static class StepDownPolicy
             && SyncElection.HasQuorumAmong(view, responses.Keys);
     }
 
-    /// <summary>Returns why the fault does not cause a failover yet, whether or not there is a successor.</summary>
+    /// <summary>Returns why the fault does not cause a failover or a restart yet.</summary>
     private static ReasonId? FindDelay(NodeView view)
     {
         if (!view.Settings.StepDown.IsEnabled)
@@ -92,16 +114,26 @@ internal static class StepDownPolicy
             return ReasonId.WriteFaultInPause;
         }
 
-        if (IsTooSoon(view))
+        return view.State.WriteHealth.FailingFor >= GetTimeout(view) ? null : ReasonId.WriteFaultAwaitsTimeout;
+    }
+
+    /// <summary>Returns how long the current fault must last before the server is stopped.</summary>
+    private static TimeSpan GetTimeout(NodeView view)
+    {
+        var (fault, timeout) = (view.State.WriteHealth.Fault, view.Settings.UnwritableTimeout);
+        if (!fault.IsProcessHang())
         {
-            return ReasonId.WriteFaultTooSoon;
+            // Do not wait if the server is already stopped and its start would hang.
+            return fault == WriteFault.DiskHung && view.IsStoppedAndIdle() ? TimeSpan.Zero : timeout;
         }
 
-        // Do not wait if the server is already stopped and its start would hang.
-        var health = view.State.WriteHealth;
-        var cannotStart = health.Fault == WriteFault.DiskHung && view.IsStoppedAndIdle();
-        return cannotStart || health.FailingFor >= view.Settings.UnwritableTimeout
-            ? null
-            : ReasonId.WriteFaultAwaitsTimeout;
+        // Do not wait if the cluster may need this standby in order to get a primary.
+        var recurrences = CountRecurrences(view);
+        var delaysFailover = IsAwaitingPromotion(view) || (view.IsLeaderless() && view.Sql() is null);
+        return delaysFailover && recurrences == 0
+            ? TimeSpan.Zero
+            : timeout * (1 << Math.Clamp(recurrences - MaxRecurrences, 0, MaxDoublings));
     }
+
+    private static bool IsAwaitingPromotion(NodeView view) => view.State.PromotionProgress.PendingSince is not null;
 }

@@ -291,7 +291,7 @@ public enum ReasonId
     WriteFaultAwaitsTimeout,
     WriteFaultFailoverDisabled,
     WriteFaultInPause,
-    WriteFaultTooSoon,
+    WriteFaultAwaitsRestart,
     WriteFaultWithoutCandidate,
     WriteFaultPollingCandidates,
     WriteFaultTimedOut,
@@ -300,4 +300,6 @@ public enum ReasonId
     ShutdownHangs,
     KilledProcessesRemain,
     PeerIsHealthier,
+    RestartingHungServer,
+    CompletingShutdown,
 }

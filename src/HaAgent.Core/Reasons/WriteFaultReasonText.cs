@@ -17,8 +17,13 @@ internal static class WriteFaultReasonText
                 $"{facts.Text}; there is no failover, because haagent.unwritable_timeout is off",
             (ReasonId.WriteFaultInPause, var facts) =>
                 $"{facts.Text}; there is no failover, because the cluster is paused",
-            (ReasonId.WriteFaultTooSoon, var facts) =>
-                $"{facts.Text}; there is no failover until haagent.min_failover_interval ({facts.OtherText}) has passed since the last one, which takes up to {(int)Math.Ceiling(facts.Remaining.TotalMinutes)} min more; to fail over now, run haagentctl failover --candidate NAME",
+            (ReasonId.WriteFaultAwaitsRestart, { Node.IsNone: false } facts) =>
+                $"{facts.Text}; the agent fails over or restarts PostgreSQL if this lasts for {(int)facts.Remaining.TotalSeconds} s",
+            (ReasonId.WriteFaultAwaitsRestart, var facts) =>
+                $"{facts.Text}; the agent restarts PostgreSQL if this lasts for {(int)facts.Remaining.TotalSeconds} s",
+            (ReasonId.RestartingHungServer, var facts) => $"restarting PostgreSQL in place: {facts.Text}",
+            (ReasonId.CompletingShutdown, _) =>
+                "PostgreSQL was asked to shut down from outside the agent: completing the shutdown in fast mode in order to start it again",
             (ReasonId.WriteFaultWithoutCandidate, var facts) =>
                 $"{facts.Text}; there is no failover, because no healthy member can take over",
             (ReasonId.WriteFaultPollingCandidates, _) =>

@@ -94,8 +94,9 @@ internal static class StoppedServerRules
 
     private static Decision? FailOverAfterCrash(NodeView view)
     {
+        // If the agent has fenced the server and kept the lock, it has already decided against a failover.
         var prefersFailover =
-            view.Settings.PrimaryStartTimeout == TimeSpan.Zero
+            (view.Settings.PrimaryStartTimeout == TimeSpan.Zero && !view.State.Server.WasFenced)
             || view.State.Server.EarlyCrashCount >= CrashLoopThreshold;
         if (!IsLeaderWithStoppedPrimary(view) || IsRequestedRestart(view) || !prefersFailover)
         {

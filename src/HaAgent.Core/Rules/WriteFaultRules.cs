@@ -55,13 +55,13 @@ internal static class WriteFaultRules
         ),
         new(
             "K40",
-            "Release the leader lock after a server that could not take writes has stopped, if a healthy member can take over.",
+            "Release the leader lock after a server that could not take writes has stopped, if a healthy member can take over and a restart would not keep more commits.",
             ReleaseAfterStop
         ),
         Rule.Automatic(
             "K50",
-            "Fence the leader's server after unwritable_timeout if a healthy member can take over.",
-            FenceAfterTimeout
+            "Stop a server whose fault persists, in order to fail over to a healthy member or to restart it in place.",
+            StopFaultyServer
         ),
     ];
 
@@ -172,6 +172,7 @@ internal static class WriteFaultRules
 
             // A switchover must not lose a commit for as long as this server can be started again.
             Switchover when !finalLsn.IsKnown && !view.State.WriteHealth.HasFault => false,
+            _ when !finalLsn.IsKnown && StepDownPolicy.CanRecoverInPlace(view) => false,
             _ => StepDownPolicy.HasSuccessor(view, peers),
         };
         return mayRelease ? Release(view, ReasonId.SteppedDown) with { FinalPosition = finalLsn } : null;
@@ -199,13 +200,44 @@ internal static class WriteFaultRules
             ? Candidates.GetFailoverTargets(view, failover.Candidate)
             : Candidates.GetSwitchoverTargets(view);
 
-    private static Decision? FenceAfterTimeout(NodeView view)
+    private static Decision? StopFaultyServer(NodeView view)
     {
-        if (!StepDownPolicy.IsDue(view) || IsLeaderChangeInProgress(view))
+        // Without the DCS the server would not be started again, and its open sessions may still be working.
+        if (IsLeaderChangeInProgress(view) || view.IsDcsUnavailable())
         {
             return null;
         }
 
+        // A shutdown cannot be canceled, so there is nothing to wait for.
+        if (view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
+        {
+            return view.Job is null
+                ? new StartJob(new JobSpec.Stop("completing a shutdown"), ReasonId.CompletingShutdown)
+                : null;
+        }
+
+        if (!StepDownPolicy.IsDue(view))
+        {
+            return null;
+        }
+
+        return view.HoldsLock() && !StepDownPolicy.PrefersRestart(view) ? FailOverOrRestart(view) : RestartIfHung(view);
+    }
+
+    private static Fence? RestartIfHung(NodeView view)
+    {
+        // Fencing cancels the job. Any other job may have done hours of work, or stops the server anyway.
+        var mayCancelJob = view.Job?.Spec is null or JobSpec.StartPrimary or JobSpec.StartReplica or JobSpec.Promote;
+
+        // During its restart, a member with less WAL could win the election.
+        var isCandidate = view.IsReplica() && view.IsLeaderless() && !view.IsLeaderlessForTtl();
+        return view.State.WriteHealth.Fault.IsProcessHang() && mayCancelJob && !isCandidate
+            ? new Fence(view.At, StepDownPolicy.CreateReason(view, ReasonId.RestartingHungServer))
+            : null;
+    }
+
+    private static Decision? FailOverOrRestart(NodeView view)
+    {
         // Do not wait for the poll. It is repeated for as long as the fault lasts, and would hold up the later rules.
         var peers = Candidates.GetSwitchoverTargets(view);
         if (!Candidates.AreFresh(view, peers, since: default))
@@ -217,7 +249,7 @@ internal static class WriteFaultRules
 
         if (!StepDownPolicy.HasSuccessor(view, peers))
         {
-            return null;
+            return RestartIfHung(view);
         }
 
         var deadline = view.State.WriteHealth.Fault.IsHang()

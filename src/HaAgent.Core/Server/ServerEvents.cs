@@ -54,5 +54,9 @@ public sealed record WritesProbed(WriteProbeResult Result) : NodeEvent;
 /// <summary>The leader has begun to stop a server that cannot take writes, in order to release the lock.</summary>
 public sealed record StepDownStarted(Instant At) : NodeEvent;
 
+/// <summary>The agent has begun to fence a server because one of its processes hangs.</summary>
+/// <param name="Recurrences">See <see cref="WriteHealth.LastHang"/>.</param>
+public sealed record HungServerFenced(Instant At, int Recurrences) : NodeEvent;
+
 /// <summary>The agent has sent SIGKILL to a server whose shutdown hung.</summary>
 public sealed record HungServerKilled(Instant At) : NodeEvent;

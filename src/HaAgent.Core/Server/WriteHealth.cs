@@ -53,6 +53,23 @@ public sealed record WriteHealth
     /// <summary>Since when the processes of a killed server have been seen to remain; null if none remain.</summary>
     public Instant? AwaitingExitSince { get; private init; }
 
+    /// <summary>
+    /// When a hung server was last fenced, and how many times in a row the hang had returned soon after a restart. Null
+    /// if none was fenced.
+    /// </summary>
+    public (Instant At, int Recurrences)? LastHang { get; private init; }
+
+    /// <summary>Returns how many times in a row, including now, a hang has returned soon after a restart.</summary>
+    /// <param name="minUptime">A hang that begins later than this after the last one has ended is a new one.</param>
+    internal int CountRecurrences(Instant now, TimeSpan minUptime) =>
+        LastHang is { } last && now - FailingFor < last.At + minUptime ? last.Recurrences + 1 : 0;
+
+    internal WriteHealth WithHangFenced(HungServerFenced fenced) =>
+        this with
+        {
+            LastHang = (fenced.At, fenced.Recurrences),
+        };
+
     internal WriteHealth WithResult(WriteProbeResult result) =>
         this with
         {

@@ -2,7 +2,7 @@ namespace HaAgent.Core.Server;
 
 /// <summary>The result of one round of the write probe, which checks whether the server could take a write.</summary>
 /// <param name="Disk">The fault of the data directory or of <c>pg_wal</c>.</param>
-/// <param name="Server">The fault that a new connection has revealed.</param>
+/// <param name="Server">The fault of the server's processes.</param>
 /// <remarks>
 /// A part is <see cref="WriteFault.None"/> if its check succeeded, is slow but makes progress, or is inconclusive.
 /// </remarks>
@@ -31,14 +31,27 @@ public enum WriteFault
 
     /// <summary>Backends wait for a WAL lock and no WAL is flushed, although the disk is working.</summary>
     WalStalled,
+
+    /// <summary>The WAL receiver or the startup process hangs, which blocks replication and a promotion.</summary>
+    RecoveryHung,
+
+    /// <summary>A shutdown that the agent has not requested rejects connections, and has not finished.</summary>
+    ShuttingDown,
 }
 
 /// <summary>Classifies and describes write faults.</summary>
 public static class WriteFaultExtensions
 {
     /// <summary>Returns whether the fault blocks processes, so that a clean shutdown cannot complete.</summary>
-    public static bool IsHang(this WriteFault fault) =>
-        fault is WriteFault.DiskHung or WriteFault.NoResponse or WriteFault.WalStalled;
+    public static bool IsHang(this WriteFault fault) => fault == WriteFault.DiskHung || fault.IsProcessHang();
+
+    /// <summary>Returns whether a process hangs although the disk works, so that a restart can end the fault.</summary>
+    public static bool IsProcessHang(this WriteFault fault) =>
+        fault is WriteFault.NoResponse or WriteFault.WalStalled or WriteFault.RecoveryHung;
+
+    /// <summary>Returns whether the fault keeps read-only clients from connecting too.</summary>
+    public static bool BlocksConnections(this WriteFault fault) =>
+        fault is WriteFault.NoResponse or WriteFault.ShuttingDown;
 
     /// <summary>Returns a sentence for the operator, without a final period.</summary>
     public static string Describe(this WriteFault fault, string directory) =>
@@ -49,6 +62,8 @@ public static class WriteFaultExtensions
             WriteFault.DiskHung => $"the disk of {directory} does not complete writes",
             WriteFault.NoResponse => "PostgreSQL does not respond to new connections",
             WriteFault.WalStalled => "PostgreSQL flushes no WAL although transactions are waiting",
+            WriteFault.RecoveryHung => "the WAL receiver or the startup process hangs",
+            WriteFault.ShuttingDown => "PostgreSQL rejects connections because of a shutdown from outside the agent",
             _ => "the write probe succeeds",
         };
 
@@ -61,6 +76,8 @@ public static class WriteFaultExtensions
             WriteFault.DiskHung => "disk_hung",
             WriteFault.NoResponse => "no_response",
             WriteFault.WalStalled => "wal_stalled",
+            WriteFault.RecoveryHung => "recovery_hung",
+            WriteFault.ShuttingDown => "shutting_down",
             _ => "none",
         };
 }

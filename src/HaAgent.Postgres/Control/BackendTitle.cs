@@ -50,9 +50,9 @@ internal static class BackendTitle
             || title.Contains($": {Name} waiting for ", StringComparison.Ordinal);
     }
 
-    public static bool IsCheckpointer(string title, string clusterName) =>
-        $"{title} ".StartsWith($"{Prefix}checkpointer ", StringComparison.Ordinal)
-        || $"{title} ".StartsWith($"{Prefix}{clusterName}: checkpointer ", StringComparison.Ordinal);
+    public static bool IsCheckpointer(string title, string clusterName) => HasName(title, clusterName, "checkpointer");
+
+    public static bool IsWalReceiver(string title, string clusterName) => HasName(title, clusterName, "walreceiver");
 
     /// <summary>
     /// Whether the title belongs to a walsender but has no LSN, as with <c>update_process_title = off</c>.
@@ -90,6 +90,10 @@ internal static class BackendTitle
             && IsAuxiliary(description[clusterPrefix.Length..])
         );
     }
+
+    private static bool HasName(string title, string clusterName, string name) =>
+        $"{title} ".StartsWith($"{Prefix}{name} ", StringComparison.Ordinal)
+        || $"{title} ".StartsWith($"{Prefix}{clusterName}: {name} ", StringComparison.Ordinal);
 
     private static bool IsAuxiliary(string description)
     {

@@ -255,14 +255,16 @@ internal static class ProcScan
     /// <summary>
     /// Whether the process has exited, or will exit before it executes another instruction of its own.
     /// </summary>
-    public static bool IsKilledOrGone(int pid)
+    public static bool IsKilledOrGone(int pid) =>
+        IsSignalPending(pid, Libc.SIGKILL) ?? !Directory.Exists($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}");
+
+    /// <summary>Whether the process has yet to handle a signal that was sent to it; null if that is unknown.</summary>
+    public static bool? IsSignalPending(int pid, int signal)
     {
         const string Field = "ShdPnd:"; // proc(5): the signals that are pending for the process, in hexadecimal
-        const ulong SigKillMask = 1 << 8;
-        var pending = FindField(pid, "status", Field);
-        return pending is null
-            ? !Directory.Exists($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}")
-            : (ulong.Parse(pending, NumberStyles.HexNumber, CultureInfo.InvariantCulture) & SigKillMask) != 0;
+        return FindField(pid, "status", Field) is { } pending
+            ? (ulong.Parse(pending, NumberStyles.HexNumber, CultureInfo.InvariantCulture) & (1UL << (signal - 1))) != 0
+            : null;
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Sql;
 
@@ -20,6 +21,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private readonly PostmasterPing _ping = new(context.Clock);
     private readonly DiskWriteProbe _disk = new(context.DataDirectory, context.Clock);
     private readonly ConnectionProbe _connection = new(context.Connections, context.Clock);
+    private readonly RecoveryProcessProbe _recovery = new(context.Options.Scope);
 
     private Task<WriteFault>? _diskCheck;
     private ServerProcess? _probedProcess;
@@ -42,10 +44,23 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             : null;
 
     /// <summary>Runs one round. Performs no I/O on the calling thread.</summary>
-    public async Task<WriteProbeResult> RunAsync(Instant deadline) =>
-        await PassesShortRoundAsync(deadline)
-            ? new WriteProbeResult(WriteFault.None, WriteFault.None)
+    public async Task<WriteProbeResult> RunAsync(Instant deadline)
+    {
+        var result = await PassesShortRoundAsync(deadline)
+            ? default
             : await Task.Run(() => RunFullRoundAsync(deadline));
+
+        // While the probe's own write is pending, the disk explains why a process is blocked.
+        return
+            result.Server is WriteFault.None or WriteFault.ShuttingDown
+            && _diskCheck is null
+            && await IsRecoveryHungAsync()
+            ? result with
+            {
+                Server = WriteFault.RecoveryHung,
+            }
+            : result;
+    }
 
     public void Dispose()
     {
@@ -54,10 +69,25 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         _connection.Dispose();
     }
 
+    private async Task<bool> IsRecoveryHungAsync()
+    {
+        if (context.Readings.Latest is not { InRecovery: not false, Process: ServerProcess.Running running } reading)
+        {
+            return false;
+        }
+
+        return reading.Sql is SqlReading.Answered { IsWalReceiverHung: true }
+            || await Task.Run(() => _recovery.IsHung(running.Pid));
+    }
+
     private async Task<bool> PassesShortRoundAsync(Instant deadline)
     {
         var isIdle = _idleServer.Update(context.Readings.Latest.Sql) && context.Postmaster.Process == _probedProcess;
-        if (!isIdle || context.Now >= _shortRoundsUntil || monitor.PidFile is not { } pidFile)
+        if (
+            !isIdle
+            || context.Now >= _shortRoundsUntil
+            || monitor.PidFile is not { Status: not PostmasterStatus.Stopping } pidFile
+        )
         {
             return false;
         }
@@ -163,6 +193,11 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         if (outcome.IsStartingOrStopping != (context.Readings.Latest.Sql is SqlReading.Rejecting))
         {
             monitor.RequestPoll();
+        }
+
+        if (outcome.IsStartingOrStopping && monitor.PidFile is { Status: PostmasterStatus.Stopping })
+        {
+            return WriteFault.ShuttingDown;
         }
 
         return IsWalStalled(outcome.AwaitedWal, pid) ? WriteFault.WalStalled : WriteFault.None;

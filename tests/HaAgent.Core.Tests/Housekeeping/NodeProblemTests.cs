@@ -64,25 +64,6 @@ public class NodeProblemTests
         );
     }
 
-    [Theory]
-    [InlineData(60, 4)]
-    [InlineData(119, 4)]
-    [InlineData(299, 1)]
-    public void ReportsRestOfMinimumIntervalInWholeMinutes(int elapsedSeconds, int minutes)
-    {
-        var seenAt = Given.Now - TimeSpan.FromSeconds(elapsedSeconds);
-        var primary = Given
-            .Primary()
-            .WithWriteFault(WriteFault.DiskFull)
-            .WithState(s => s.With(new() { LastVoluntaryFailover = new(new(5), seenAt) }));
-        Assert.EndsWith(
-            $"(300 s) has passed since the last one, which takes up to {minutes} min more; "
-                + "to fail over now, run haagentctl failover --candidate NAME",
-            NodeProblem.Describe(primary),
-            StringComparison.Ordinal
-        );
-    }
-
     [Fact]
     public void ReportsRewindThatCannotStart() =>
         Assert.StartsWith(

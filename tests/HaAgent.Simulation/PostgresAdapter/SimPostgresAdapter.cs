@@ -93,9 +93,16 @@ internal sealed class SimPostgresAdapter : IPostgresServer
                 { IsDiskFull: true } or { IsDiskNearlyFull: true } => WriteFault.DiskFull,
                 _ => WriteFault.None,
             };
-            var isHung =
-                instance == _context.MonitoredInstance && instance is { Postmaster: { IsFrozen: true, IsDead: false } };
-            return new WriteProbeResult(disk, isHung ? WriteFault.NoResponse : WriteFault.None);
+            var server = instance switch
+            {
+                _ when instance != _context.MonitoredInstance => WriteFault.None,
+                null or { Postmaster.IsDead: true } => WriteFault.None,
+                { Postmaster.IsFrozen: true } => WriteFault.NoResponse,
+                { Receiver.IsHung: true } => WriteFault.RecoveryHung,
+                { Shutdown.Mode: not null } => WriteFault.ShuttingDown,
+                _ => WriteFault.None,
+            };
+            return new WriteProbeResult(disk, server);
         }
     }
 

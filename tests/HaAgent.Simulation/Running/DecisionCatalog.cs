@@ -130,14 +130,15 @@ internal static class DecisionCatalog
     [
         .. Kinds<Decision.RespondToPermissionRequest>(PermissionDenied),
         .. Kinds<Decision.PollPeers>(WriteFaultPollingCandidates),
-        .. Kinds<Decision.Fence>(WriteFaultTimedOut),
+        .. Kinds<Decision.Fence>(WriteFaultTimedOut, RestartingHungServer),
+        .. Kinds<JobSpec.Stop>(CompletingShutdown),
         .. Kinds<Decision.KillServer>(ShutdownHangs),
         .. Kinds<Decision.ReleaseLock>(SteppedDown, KilledProcessesRemain),
         .. Kinds<Decision.Exit>(KilledProcessesRemain),
         .. Kinds<Decision.Wait>(
             WriteFaultAwaitsTimeout,
             WriteFaultInPause,
-            WriteFaultTooSoon,
+            WriteFaultAwaitsRestart,
             WriteFaultWithoutCandidate,
             KilledProcessesRemain,
             PeerIsHealthier

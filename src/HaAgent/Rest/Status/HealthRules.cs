@@ -121,7 +121,7 @@ internal static class HealthRules
         now < node.Status.ServingUntil && node.Status.WriteFault == WriteFault.None;
 
     private static bool CanServeReads(ReportedNodeState node, Instant now) =>
-        now < node.Status.ServingUntil && node.Status.WriteFault != WriteFault.NoResponse;
+        now < node.Status.ServingUntil && !node.Status.WriteFault.BlocksConnections();
 
     private static bool IsPrimary(ReportedNodeState node, bool isLeader) =>
         IsPausedWithoutDcs(node) ? node.Role == PostgresRole.Primary : isLeader && !node.IsStandbyCluster;
@@ -184,7 +184,7 @@ internal static class HealthRules
         var isExcluded =
             node.Status.Settings.Tags.NoLoadBalance
             || node.Status.IsUnsafeForReads
-            || node.Status.WriteFault == WriteFault.NoResponse;
+            || node.Status.WriteFault.BlocksConnections();
         if (isExcluded || node.Role != PostgresRole.Replica || node.State != PostgresState.Running)
         {
             return false;

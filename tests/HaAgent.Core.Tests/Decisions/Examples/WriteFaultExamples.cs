@@ -69,20 +69,91 @@ internal static class WriteFaultExamples
             "The disk is full, and the lease has expired during a pause",
             Overdue().Paused().WithAuthority(new WriteAuthority.None())
         ),
-        Expect<Decision.Wait>(
-            ReasonId.WriteFaultTooSoon,
-            "The last voluntary failover was 299 s ago",
-            AfterFailover(Overdue(), seconds: 299)
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "The primary hangs 299 s after the last voluntary failover",
+            AfterFailover(HungPrimary(), seconds: 299)
         ),
         Expect<Decision.Fence>(
             ReasonId.WriteFaultTimedOut,
-            "The last voluntary failover was 300 s ago",
-            AfterFailover(Overdue(), seconds: 300)
+            "The primary hangs 300 s after the last voluntary failover",
+            AfterFailover(HungPrimary(), seconds: 300)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The disk is full within the minimum interval, and a restart would not help",
+            AfterFailover(Overdue(), seconds: 1)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "Within the minimum interval, the hang has returned after each of two restarts",
+            AfterRestart(AfterFailover(HungPrimary(), seconds: 1), recurrences: 1, seconds: 35)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "The primary hangs, and the only reachable replica lags too much",
+            HungPrimary().WithPeer("b", 0x1000000).WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultAwaitsRestart,
+            "The primary has hung for less than ttl",
+            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 29)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "The WAL receiver has hung for ttl",
+            HungReplica(seconds: 30)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The WAL receiver has hung for less than ttl",
+            HungReplica(seconds: 29)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The WAL receiver hangs during a pause",
+            HungReplica(seconds: 30).Paused()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The hang has returned after each of three restarts, and has lasted for less than twice ttl",
+            AfterRestart(HungReplica(seconds: 59), recurrences: 2, seconds: 65)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "The hang has returned after each of three restarts, and has lasted for twice ttl",
+            AfterRestart(HungReplica(seconds: 60), recurrences: 2, seconds: 65)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "A replica hangs long after a series of restarts",
+            AfterRestart(HungReplica(seconds: 30), recurrences: 5, seconds: 100)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.Following,
+            "The disk of a replica is full",
+            Given.Replica().WithWriteFault(WriteFault.DiskFull)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.RestartingHungServer,
+            "The cluster has no leader, and a hung replica cannot report its position",
+            Candidate().NotResponding().WithWriteFault(WriteFault.NoResponse, seconds: 3)
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "The WAL receiver of the candidate with the most WAL hangs",
+            Candidate().WithWriteFault(WriteFault.RecoveryHung).WithPeer("c", Position - 8)
+        ),
+        Expect<JobSpec.Stop>(
+            ReasonId.CompletingShutdown,
+            "A smart shutdown of the primary waits for a client",
+            Given.Primary().WithWriteFault(WriteFault.ShuttingDown, seconds: 3)
         ),
         Expect<JobSpec.StopForHandover>(
             ReasonId.SwitchoverStoppingPrimary,
             "An operator fails over within the minimum interval",
-            AfterFailover(Overdue(), seconds: 1).WithFailoverRequest("", "b")
+            AfterFailover(Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 3), seconds: 1)
+                .WithFailoverRequest("", "b")
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultWithoutCandidate,
@@ -116,8 +187,18 @@ internal static class WriteFaultExamples
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.SteppedDown,
-            "The server has been fenced because of a write fault",
+            "The server has been fenced because its disk is full",
+            SteppingDown().WithWriteFault(WriteFault.DiskFull).WithAllPeersPolled()
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.RestartAfterCrash,
+            "A hung server has been fenced, and no candidate is known to have all WAL",
             SteppingDown().WithAllPeersPolled()
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.SteppedDown,
+            "No candidate is known to have all WAL, and the hang has returned after each of two restarts",
+            AfterRestart(SteppingDown().WithAllPeersPolled(), recurrences: 2, seconds: 0)
         ),
         Expect<JobSpec.StartPrimary>(
             ReasonId.RestartAfterCrash,
@@ -214,6 +295,13 @@ internal static class WriteFaultExamples
     ];
 
     private static Given Overdue() => Given.Primary().WithWriteFault(WriteFault.DiskFull);
+
+    private static Given HungPrimary() => Given.Primary().WithWriteFault(WriteFault.NoResponse);
+
+    private static Given HungReplica(int seconds) => Given.Replica().WithWriteFault(WriteFault.RecoveryHung, seconds);
+
+    private static Given AfterRestart(Given given, int recurrences, int seconds) =>
+        given.WithState(s => s.Apply(new HungServerFenced(Given.Now - TimeSpan.FromSeconds(seconds), recurrences)));
 
     private static Given KilledLeader(int seconds)
     {
