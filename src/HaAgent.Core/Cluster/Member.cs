@@ -100,6 +100,9 @@ public sealed record Member
     /// </summary>
     public bool IsDataUnverified { get; init; }
 
+    /// <summary>Whether the member's write probe fails (<c>haagent.write_fault</c>).</summary>
+    public bool HasWriteFault { get; init; }
+
     /// <summary>
     /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and
     /// the other fields are unknown.

@@ -79,6 +79,7 @@ internal static partial class MemberRecordTask
             ClusterTimeline = view.State.Data.Record.HasNewerHistory ? default : view.State.Data.Record.ClusterTimeline,
             RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,
             IsDataUnverified = view.State.Data.Record.IsUnverified,
+            HasWriteFault = view.State.WriteHealth.HasFault,
             ShortTtl = GetShortTtl(view),
             ShortTimingBlocker = view.Settings.ShortTiming is null
                 ? default

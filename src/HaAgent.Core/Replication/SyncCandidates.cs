@@ -33,12 +33,17 @@ internal static class SyncCandidates
             // Prefer the standbys that are already synchronous.
             .ThenByDescending(candidate => candidate.Sender.SyncState)
             .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)
+            .OrderBy(candidate => candidate.Member.HasWriteFault)
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ToList();
         var selected =
             settings.Mode == SyncMode.Quorum
-                ? eligible.Where((candidate, index) => !candidate.Member.Tags.NoFailover || index < settings.NodeCount)
+                ? eligible.Where(
+                    (candidate, index) =>
+                        candidate.Member is { Tags.NoFailover: false, HasWriteFault: false }
+                        || index < settings.NodeCount
+                )
                 : eligible.Take(settings.NodeCount);
         return [.. selected.Select(candidate => candidate.Member.Name.Value)];
     }

@@ -157,6 +157,7 @@ public static class MemberRecord
             ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
             ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
             IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,
+            HasWriteFault = GetExtensionFields(record)?.GetBool("write_fault") ?? false,
             ShortTtl = TolerantJson.GetInteger(GetExtensionFields(record)?.GetField("ttl"))
                 is { } seconds
                     and > 0
@@ -266,6 +267,11 @@ public static class MemberRecord
         if (fields.RollbackReports > 0)
         {
             section["dcs_rollback_reports"] = fields.RollbackReports;
+        }
+
+        if (fields.HasWriteFault)
+        {
+            section["write_fault"] = true;
         }
 
         if (fields.IsDataUnverified)

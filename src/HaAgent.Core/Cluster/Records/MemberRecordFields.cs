@@ -84,4 +84,7 @@ public sealed record MemberRecordFields
 
     /// <inheritdoc cref="HaAgent.Core.Cluster.Member.IsDataUnverified"/>
     public bool IsDataUnverified { get; init; }
+
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.HasWriteFault"/>
+    public bool HasWriteFault { get; init; }
 }
