@@ -225,9 +225,8 @@ public sealed record LeadershipState
     }
 
     /// <summary>
-    /// Ends the abstention because another member runs as primary or as standby leader. The abstention only gives the
-    /// other members a chance to take over, and must not delay the election if the new leader fails too. An exiting
-    /// agent keeps abstaining.
+    /// Ends the abstention because another member leads. The abstention only gives the other members a chance to take
+    /// over, and must not delay the election if the new leader fails too. An exiting agent keeps abstaining.
     /// </summary>
     internal LeadershipState WithSuccessor() =>
         AbstainUntil == Instant.Never ? this : this with { AbstainUntil = default };

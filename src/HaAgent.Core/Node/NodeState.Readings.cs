@@ -58,11 +58,12 @@ public sealed partial record NodeState
         };
     }
 
-    private static bool HasRunningSuccessor(NodeView view) =>
-        view.IsLeaderRunningPrimary()
-        || (
-            view.HasOtherLeader() && view.Cluster?.LeaderMember is { IsRunning: true, Role: PostgresRole.StandbyLeader }
-        );
+    /// <summary>
+    /// Returns whether another member has had its chance to lead. After a failed promotion, that member must also have
+    /// succeeded: two members that cannot be promoted would otherwise keep a third one from acquiring the lock.
+    /// </summary>
+    private bool HasSuccessor(NodeView view) =>
+        view.IsLeaderRunningPrimary() || (view.HasOtherLeader() && PromotionProgress.FailureCount == 0);
 
     private NodeState TrackCopyableSlots(NodeView view) =>
         this with
@@ -469,7 +470,7 @@ public sealed partial record NodeState
         {
             Dcs = state.Dcs.WithLeader(cluster, view.At),
             Peers = Peers.WithLeaderSeen(),
-            Leadership = HasRunningSuccessor(view) ? Leadership.WithSuccessor() : Leadership,
+            Leadership = HasSuccessor(view) ? Leadership.WithSuccessor() : Leadership,
         };
         var (leaderTimeline, localTimeline) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
         var canCompare = leaderTimeline.IsKnown && (localTimeline.IsKnown || IsStartupOverdue(view));

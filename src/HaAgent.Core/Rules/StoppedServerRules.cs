@@ -118,7 +118,7 @@ internal static class StoppedServerRules
 
         return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
             ? null
-            : new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.FailoverAfterCrash);
+            : new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.FailoverAfterCrash);
     }
 
     private static Decision? StartAsPrimary(NodeView view)

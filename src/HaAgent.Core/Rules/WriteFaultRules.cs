@@ -271,7 +271,7 @@ internal static class WriteFaultRules
         || view.State.IsShutdownRequested;
 
     private static ReleaseLock Release(NodeView view, ReasonId reasonId) =>
-        new(Lsn.Unknown, view.Settings.Ttl, reasonId)
+        new(Lsn.Unknown, view.Settings.LoopWait, reasonId)
         {
             IsVoluntary =
                 view.State.WriteHealth.SteppingDownSince is not null && view.State.Operation is not Switchover,

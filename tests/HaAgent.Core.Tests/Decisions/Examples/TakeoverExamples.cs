@@ -235,6 +235,12 @@ internal static class TakeoverExamples
         ),
         Expect<Decision.Wait>(
             ReasonId.Abstaining,
+            "the promotion of this node has failed, and the next holder of the lock was not promoted either",
+            Election(Observed(Abstaining().WithState(s => s.Apply(new PromotionStalled())).WithLeader("c")))
+                .WithAllPeersPolled()
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
             "another member has held the lock, but was never promoted",
             Election(Observed(Abstaining().WithLeader("c"))).WithAllPeersPolled()
         ),
