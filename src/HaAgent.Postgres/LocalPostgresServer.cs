@@ -20,6 +20,7 @@ using HaAgent.Postgres.Rewind;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Slots;
+using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.StandbyClusters;
 using HaAgent.Postgres.Wal;
 using Microsoft.Extensions.Logging;
@@ -313,6 +314,14 @@ public sealed class LocalPostgresServer : IPostgresServer
             () => new SourceSurveyor(_context, _monitor).SurveyAsync(source, cancellationToken),
             CancellationToken.None
         );
+
+    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout)
+    {
+        var systemIdentifier = (Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        return Task.Run(() =>
+            new RemoteRoleQuery(_context.Connections, _context.Clock).RunAsync(connUrl, systemIdentifier, timeout)
+        );
+    }
 
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
         Task.Run(() => _divergedWalSaver.SaveAsync(facts, cancellationToken), CancellationToken.None);

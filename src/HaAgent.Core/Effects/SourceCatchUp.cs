@@ -62,12 +62,12 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
             return false;
         }
 
-        var hasUnresponsiveHost = survey.Hosts.Any(host => host.State != SourceHostState.Standby);
+        var hasUnresponsiveHost = survey.Hosts.Any(host => host.State != RemoteServerState.Standby);
         return !survey.Received.IsKnown || (hasUnresponsiveHost && SourceLossCheck.FindStandbyAhead(survey) is null);
     }
 
     private static bool HasPrimary(SourceSurvey survey) =>
-        SourceLossCheck.FindHost(survey, SourceHostState.Primary) is not null;
+        SourceLossCheck.FindHost(survey, RemoteServerState.Primary) is not null;
 
     /// <summary>Waits until the local server has received WAL up to <paramref name="target"/>.</summary>
     /// <returns>

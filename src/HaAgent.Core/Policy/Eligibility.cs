@@ -4,6 +4,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Policy;
 
@@ -236,7 +237,7 @@ internal static class Eligibility
             return null;
         }
 
-        return IsReceivingWal(view) || IsConnectedToPrimaryWithoutAgent(view) ? ReasonId.StillReceivingWal : null;
+        return IsReceivingWal(view) || MayRunAsPrimaryWithoutAgent(view) ? ReasonId.StillReceivingWal : null;
     }
 
     /// <summary>Returns the responses of the last poll that are still recent.</summary>
@@ -349,35 +350,42 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Returns whether the agent of the last primary is down while that primary's PostgreSQL still runs.
+    /// Returns whether the agent of the last leader is down while its PostgreSQL may still run as primary.
     /// </summary>
     /// <remarks>
-    /// A refused connection to the agent shows that the host is up. That host would have closed the replication
-    /// connections if PostgreSQL had exited, so a replica that still streams shows that PostgreSQL is running.
-    /// <para>
-    /// A hung WAL receiver would not notice a closed connection, so it shows nothing either way. It is ignored only if
-    /// the local server provides evidence instead: that server follows the same primary, and does not stream.
-    /// </para>
+    /// The server's own response decides. Without one, the replication connections are the evidence: a refused
+    /// connection to the agent shows that the host is up, and that host would have closed them if PostgreSQL had
+    /// exited. A hung WAL receiver would not notice that, so it shows nothing either way.
     /// </remarks>
-    private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
+    private static bool MayRunAsPrimaryWithoutAgent(NodeView view)
     {
         if (
-            view.State.Dcs is not { Loss.Leader: var leader, LastWithLeader.LeaderMember.HasPrimaryRole: true }
+            view.State.Dcs.Loss is not { Leader: var leader }
             || Candidates.GetReading(view, leader)?.Response
-                is not PeerResponse.Unreachable { Failure: PeerFailure.Refused }
+                is not PeerResponse.Unreachable { Failure: PeerFailure.Refused } response
         )
         {
             return false;
         }
 
-        var streamingPeers = GetFreshResponses(view)
-            .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
-        var followsSamePrimary = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
-        if (!followsSamePrimary || view.Sql() is not { } sql)
+        var wasPrimary = view.State.Dcs.LastWithLeader?.LeaderMember is { HasPrimaryRole: true };
+        var followsLeader = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
+        var isConnected = followsLeader && view.Sql() is { IsStreaming: true };
+        var isPeerConnected = GetFreshResponses(view)
+            .Any(peer =>
+                peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true }
+                && !(followsLeader && peer.Answer.IsWalReceiverHung)
+            );
+        return response.Server switch
         {
-            return streamingPeers.Any();
-        }
+            RemoteServerState.Primary => true,
+            RemoteServerState.Standby => false,
 
-        return sql.IsStreaming || streamingPeers.Any(peer => !peer.Answer.IsWalReceiverHung);
+            // A firewall or a proxy can refuse new connections to a server that still runs.
+            RemoteServerState.Stopped => wasPrimary
+                && isConnected
+                && view.State.WriteHealth.Fault != WriteFault.RecoveryHung,
+            _ => wasPrimary && (isConnected || isPeerConnected),
+        };
     }
 }

@@ -34,7 +34,7 @@ internal static class WriteGateReasonText
             (ReasonId.SyncStateUnproven, _) =>
                 "refusing to become primary without an election: /sync does not show that this node has every commit",
             (ReasonId.StillReceivingWal, _) =>
-                "refusing to become primary: this or another replica is still receiving WAL from the previous primary; stop its PostgreSQL or start its agent, or restart a replica whose WAL receiver hangs",
+                "refusing to become primary: the previous primary still runs, or a replica is still receiving WAL from it",
             (ReasonId.NewerHistoryKept, var facts) =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is "
                     + "neither rewound nor removed",

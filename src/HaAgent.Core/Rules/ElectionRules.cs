@@ -67,7 +67,11 @@ internal static class ElectionRules
         ),
         new("R70", "Collect the WAL positions of the other candidates.", CollectPeerPositions),
         new("R71", "After a rollback of the DCS, give the primary one ttl to reclaim the lock.", WaitForReclaim),
-        new("R72", "Wait while the previous primary still sends WAL.", WaitIfPreviousPrimaryRuns),
+        new(
+            "R72",
+            "Wait while the previous leader's server still runs as primary or sends WAL.",
+            WaitIfPreviousPrimaryRuns
+        ),
         new(
             "R73",
             "If this node lacks WAL of a leader that released the lock, wait up to one ttl for unreachable candidates.",
@@ -245,8 +249,15 @@ internal static class ElectionRules
         return LockReclaim.WaitForPrimary(view);
     }
 
-    private static Decision? WaitIfPreviousPrimaryRuns(NodeView view) =>
-        Eligibility.CheckIncomingWal(view) is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
+    private static Decision? WaitIfPreviousPrimaryRuns(NodeView view)
+    {
+        var response = Candidates.GetReading(view, view.State.Dcs.Loss?.Leader ?? NodeName.None)?.Response;
+        var isServerQueryPending =
+            response is PeerResponse.Unreachable { Failure: PeerFailure.Refused, Server: null }
+            && view.State.Peers.PollingSince is not null;
+        var obstacle = isServerQueryPending ? ReasonId.WaitingForPeers : Eligibility.CheckIncomingWal(view);
+        return obstacle is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
+    }
 
     private static Decision? WaitForCandidateWithAllWal(NodeView view)
     {

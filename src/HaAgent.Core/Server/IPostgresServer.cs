@@ -183,6 +183,9 @@ public interface IPostgresServer : IAsyncDisposable
     /// </summary>
     Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken);
 
+    /// <summary>Asks another member's server, at its <c>conn_url</c>, whether it is in recovery.</summary>
+    Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout);
+
     /// <summary>
     /// Copies the local WAL that the leader lacks to a place outside the data directory. The call is idempotent and is
     /// safe while a standby runs. <see cref="RewindAsync"/> saves this WAL automatically.

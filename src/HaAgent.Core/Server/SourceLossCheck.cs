@@ -17,7 +17,7 @@ internal static class SourceLossCheck
     /// <returns>Text for the operator; null if the local server has every commit.</returns>
     public static string? DescribePossibleLoss(SourceSurvey survey)
     {
-        if (FindHost(survey, SourceHostState.Primary) is { } primary)
+        if (FindHost(survey, RemoteServerState.Primary) is { } primary)
         {
             var position = DescribePosition(primary, survey.Received);
             return $"the source {primary.Address.Name} still accepts writes ({position})";
@@ -47,10 +47,10 @@ internal static class SourceLossCheck
     /// </summary>
     public static SourceHost? FindStandbyAhead(SourceSurvey survey) =>
         survey
-            .Hosts.Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
+            .Hosts.Where(host => host.State == RemoteServerState.Standby && host.Position > survey.Received)
             .MaxBy(host => host.Position);
 
-    public static SourceHost? FindHost(SourceSurvey survey, SourceHostState state) =>
+    public static SourceHost? FindHost(SourceSurvey survey, RemoteServerState state) =>
         survey.Hosts.FirstOrDefault(host => host.State == state);
 
     /// <summary>
@@ -61,15 +61,15 @@ internal static class SourceLossCheck
     {
         // If a standby of the source responds, ignore unreachable hosts: that standby would follow a running primary
         // and report the primary's WAL. A host that rejected the query is never ignored.
-        var hasRespondingStandby = FindHost(survey, SourceHostState.Standby) is not null;
-        return FindHost(survey, SourceHostState.Rejected)
-            ?? (hasRespondingStandby ? null : FindHost(survey, SourceHostState.Unreachable));
+        var hasRespondingStandby = FindHost(survey, RemoteServerState.Standby) is not null;
+        return FindHost(survey, RemoteServerState.Rejected)
+            ?? (hasRespondingStandby ? null : FindHost(survey, RemoteServerState.Unreachable));
     }
 
     private static string DescribeMissingShutdown(SourceSurvey survey)
     {
         var evidence = $"the WAL received up to {survey.Received} does not end with a clean shutdown";
-        if (FindHost(survey, SourceHostState.Standby) is { } standby)
+        if (FindHost(survey, RemoteServerState.Standby) is { } standby)
         {
             return $"the source {standby.Address.Name} is a standby whose primary may have more commits: {evidence}";
         }

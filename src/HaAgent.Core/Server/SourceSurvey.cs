@@ -20,22 +20,4 @@ public sealed record SourceSurvey(ImmutableArray<SourceHost> Hosts, Lsn Received
 /// <param name="Address">The address of this single host, not the whole host list.</param>
 /// <param name="Position">The end of the host's WAL; unknown if the host could not be queried.</param>
 /// <param name="Error">Why the host reported no position; otherwise empty.</param>
-public sealed record SourceHost(Upstream Address, SourceHostState State, Lsn Position = default, string Error = "");
-
-public enum SourceHostState
-{
-    /// <summary>The server accepts writes.</summary>
-    Primary,
-
-    /// <summary>The server is in recovery.</summary>
-    Standby,
-
-    /// <summary>The connection was refused: nothing listens on the port.</summary>
-    Stopped,
-
-    /// <summary>A timeout or another network error. A server may be running.</summary>
-    Unreachable,
-
-    /// <summary>A server is running, but it rejected the login or the query, or belongs to another cluster.</summary>
-    Rejected,
-}
+public sealed record SourceHost(Upstream Address, RemoteServerState State, Lsn Position = default, string Error = "");

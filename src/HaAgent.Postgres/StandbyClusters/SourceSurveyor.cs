@@ -48,21 +48,11 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
     private static Upstream WithSingleHost(Upstream source, string url) =>
         source.Remote is null ? source : source with { Name = new(url["postgres://".Length..]), ConnUrl = url };
 
-    private static SourceHostState ClassifyError(Exception error) =>
-        error switch
-        {
-            { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
-                SourceHostState.Stopped,
-            SocketException or TimeoutException => SourceHostState.Unreachable,
-            { InnerException: SocketException or TimeoutException or IOException } => SourceHostState.Unreachable,
-            _ => SourceHostState.Rejected,
-        };
-
     private async Task<SourceHost> QueryAsync(Upstream host, CancellationToken cancellationToken)
     {
         if (!UpstreamAddress.TryParse(host.ConnUrl, out var address))
         {
-            return new SourceHost(host, SourceHostState.Rejected, Error: "its address is invalid");
+            return new SourceHost(host, RemoteServerState.Rejected, Error: "its address is invalid");
         }
 
         try
@@ -80,7 +70,7 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
         {
             return new SourceHost(
                 host,
-                ClassifyError(e),
+                RemoteRoleQuery.ClassifyError(e),
                 Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message
             );
         }
@@ -92,15 +82,15 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
         {
             return new SourceHost(
                 host,
-                SourceHostState.Rejected,
+                RemoteServerState.Rejected,
                 Error: $"it has another system identifier, {systemIdentifier}"
             );
         }
 
-        var state = inRecovery ? SourceHostState.Standby : SourceHostState.Primary;
+        var state = inRecovery ? RemoteServerState.Standby : RemoteServerState.Primary;
         return Lsn.TryParse(position, out var lsn)
             ? new SourceHost(host, state, lsn)
-            : new SourceHost(host, SourceHostState.Rejected, Error: "it reported no WAL position");
+            : new SourceHost(host, RemoteServerState.Rejected, Error: "it reported no WAL position");
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
+using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
@@ -29,6 +30,41 @@ public class HungWalReceiverElectionTests
         Candidate("a", ReplicationState.Streaming, isPeerHung: false, isHung: true)
             .WithPeer("c", Given.DefaultLsn.Value)
             .AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+
+    [Theory]
+    [InlineData(RemoteServerState.Standby, ReplicationState.Streaming, ReasonId.AcquiringAsBestCandidate)]
+    [InlineData(RemoteServerState.Stopped, ReplicationState.None, ReasonId.AcquiringAsBestCandidate)]
+    [InlineData(RemoteServerState.Stopped, ReplicationState.Streaming, ReasonId.StillReceivingWal)]
+    [InlineData(RemoteServerState.Rejected, ReplicationState.None, ReasonId.StillReceivingWal)]
+    [InlineData(RemoteServerState.Unreachable, ReplicationState.None, ReasonId.StillReceivingWal)]
+    public void UsesResponseOfServer_WhenPeerAppearsToStream(
+        RemoteServerState server,
+        ReplicationState state,
+        ReasonId expected
+    ) =>
+        Assert.Equal(
+            expected,
+            Decider.Decide(WithServer(Candidate("a", state, isPeerHung: false), server)).Decision.Reason.Id
+        );
+
+    [Fact]
+    public void Waits_WhenServerIsPrimaryAndNoReplicaStreams() =>
+        WithServer(Candidate("a", ReplicationState.None, isPeerHung: false), RemoteServerState.Primary)
+            .WithPeer("c", Given.DefaultLsn.Value)
+            .AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+
+    [Fact]
+    public void IgnoresOwnHungReceiver_WhenServerHasStopped() =>
+        WithServer(Candidate("a", ReplicationState.Streaming, isPeerHung: false), RemoteServerState.Stopped)
+            .WithUnreachablePeer("c")
+            .WithWriteFault(WriteFault.RecoveryHung, seconds: 3)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+
+    private static Given WithServer(Given given, RemoteServerState server)
+    {
+        var response = new PeerResponse.Unreachable(PeerFailure.Refused) { Server = server };
+        return given.WithState(s => s.Apply(new PeerResponded(new(new("a"), Given.Now, response))));
+    }
 
     private static Given Candidate(string? upstream, ReplicationState state, bool isPeerHung, bool isHung = false)
     {

@@ -2,7 +2,7 @@ using HaAgent.Core.Effects;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Core.Tests.Fakes;
-using static HaAgent.Core.Server.SourceHostState;
+using static HaAgent.Core.Model.RemoteServerState;
 
 namespace HaAgent.Core.Tests.Effects;
 
@@ -20,7 +20,7 @@ public class SourceCatchUpTests
     [InlineData(Standby, Unreachable)]
     [InlineData(Stopped, Stopped)]
     [InlineData]
-    public void SucceedsAtOnce_WhenWalEndsWithShutdownCheckpoint(params SourceHostState[] hosts) =>
+    public void SucceedsAtOnce_WhenWalEndsWithShutdownCheckpoint(params RemoteServerState[] hosts) =>
         Assert.Equal((new JobResult.Done(), 0), Receive(() => CreateSurvey(endsWithShutdown: true, hosts)));
 
     [Theory]
@@ -36,7 +36,7 @@ public class SourceCatchUpTests
         string reason,
         int expectedSeconds,
         bool endsWithShutdown,
-        params SourceHostState[] hosts
+        params RemoteServerState[] hosts
     )
     {
         var (result, seconds) = Receive(() => CreateSurvey(endsWithShutdown, hosts));
@@ -72,7 +72,7 @@ public class SourceCatchUpTests
         Assert.IsType<JobResult.Done>(result);
     }
 
-    private static SourceSurvey CreateSurvey(bool endsWithShutdown, params SourceHostState[] hosts) =>
+    private static SourceSurvey CreateSurvey(bool endsWithShutdown, params RemoteServerState[] hosts) =>
         new(
             [.. hosts.Select(state => new SourceHost(Source, state, Given.DefaultLsn))],
             Given.DefaultLsn,

@@ -141,6 +141,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
+    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) => throw Unexpected();
+
     public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();

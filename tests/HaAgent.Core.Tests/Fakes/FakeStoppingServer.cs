@@ -195,6 +195,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
+    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) => throw Unexpected();
+
     public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();

@@ -301,6 +301,19 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
         throw new NotSupportedException("Standby clusters are not simulated.");
 
+    public async Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout)
+    {
+        var state = RemoteServerState.Unreachable;
+        var problem = await _sql.RunRemoteAsync(
+                connUrl,
+                timeout,
+                instance => state = instance.IsInRecovery ? RemoteServerState.Standby : RemoteServerState.Primary,
+                CancellationToken.None
+            )
+            .ConfigureAwait(false);
+        return problem == "connection refused" ? RemoteServerState.Stopped : state;
+    }
+
     /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));

@@ -156,6 +156,8 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
+    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) => throw Unexpected();
+
     public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
