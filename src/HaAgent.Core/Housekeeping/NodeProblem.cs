@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
@@ -20,6 +21,9 @@ internal static class NodeProblem
 {
     private const string SeeLog = "see the member's log";
 
+    /// <summary>Until an election has lasted this long, it is no problem that this member cannot win it.</summary>
+    private static readonly TimeSpan NormalElectionTime = TimeSpan.FromSeconds(5);
+
     /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
     public static string? Describe(NodeView view) =>
         FindDataSafetyProblem(view)
@@ -27,6 +31,7 @@ internal static class NodeProblem
         ?? PromotionDeadline.DescribeProblem(view)
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
+        ?? FindPauseProblem(view)
         ?? view.Pooler?.Problem
         ?? FindFloatingIpProblem(view)
         ?? FindLogicalSlotProblem(view)
@@ -41,10 +46,10 @@ internal static class NodeProblem
 
     private static string? FindDataSafetyProblem(NodeView view)
     {
-        if (view.State.Data.Record.HasNewerHistory)
+        if (view.State.Data.Record.HasNewerHistory || (view.HasDiverged() && view.HasNewerHistory()))
         {
             return "the local history may be newer than the leader's, so it is neither rewound nor removed; "
-                + "decide which history to keep (docs/restore.md); haagentctl reinit discards the local one";
+                + $"decide which history to keep (docs/restore.md); {Advise(view, Waits.UnusableData)}";
         }
 
         if (view.IsLeaderless() && view.IsReplica() && !view.IsPaused() && FindElectionBlocker(view) is { } reason)
@@ -60,10 +65,36 @@ internal static class NodeProblem
     private static string? FindFloatingIpProblem(NodeView view) =>
         view.FloatingIp?.Problem is { } problem ? $"floating IP address: {problem}" : null;
 
-    private static string? FindWriteFault(NodeView view) =>
-        StepDownPolicy.Describe(view) is { } reason
-            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
+    private static string Advise(NodeView view, WaitEnd.Operator wait) => wait.Describe(view.Scope, view.Self);
+
+    /// <summary>Returns the message of a reason, and the command for the operator if the wait needs one.</summary>
+    private static string Render(NodeView view, Reason reason, NodeName member)
+    {
+        var text = ReasonText.Render(view.Self, reason, view.At, isPaused: false);
+        return Waits.FindEnd(reason.Id) is WaitEnd.Operator wait
+            ? $"{text}; {wait.Describe(view.Scope, member)}"
+            : text;
+    }
+
+    private static string? FindPauseProblem(NodeView view) =>
+        view.IsPaused() && view.IsLeaderlessFor(NormalElectionTime)
+            ? $"no leader is elected during a pause; {Advise(view, Waits.Pause)}"
             : null;
+
+    private static string? FindWriteFault(NodeView view)
+    {
+        if (StepDownPolicy.Describe(view) is not { } reason)
+        {
+            return null;
+        }
+
+        var mostAdvanced = view
+            .Cluster?.Members.Where(member => member.Name != view.Self && !member.Tags.NoFailover)
+            .MaxBy(member => member.Position);
+        return mostAdvanced is null && Waits.FindEnd(reason.Id) == Waits.FaultyPrimary
+            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
+            : Render(view, reason, mostAdvanced?.Name ?? view.Self);
+    }
 
     private static string? FindElectionBlocker(NodeView view)
     {
@@ -72,9 +103,16 @@ internal static class NodeProblem
             return "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock";
         }
 
-        return (Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view)) is { } reason
-            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false) + "; haagentctl failover overrides this"
-            : null;
+        var obstacle = Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view);
+        if (view.IsLeaderlessFor(NormalElectionTime))
+        {
+            obstacle = Disqualification.Find(view)
+                ?? obstacle
+                ?? Eligibility.CheckAutomaticFailover(view)
+                ?? Eligibility.CheckQuorum(view);
+        }
+
+        return obstacle is { } reason ? Render(view, reason, view.Self) : null;
     }
 
     /// <summary>
@@ -94,8 +132,16 @@ internal static class NodeProblem
         if (hasDiverged && !RepairRules.IsRepairAllowed(view) && !view.IsPaused())
         {
             return view.State.Divergence is { State: RewindState.Failed, HasTimelineCollision: false }
-                ? $"pg_rewind failed; {SeeLog} for the cause. Fix it and restart the agent, or run haagentctl reinit"
-                : "the timeline has diverged from the leader, and automatic repair is disabled; run haagentctl reinit";
+                ? $"pg_rewind failed; {SeeLog} for the cause. Fix it and restart the agent, or, {Advise(view, Waits.UnusableData)}"
+                : $"the timeline has diverged from the leader, and automatic repair is disabled; {Advise(view, Waits.UnusableData)}";
+        }
+
+        if (
+            view.Job is null
+            && view.Postgres.Directory is DataDirectory.Foreign or DataDirectory.Initialized { IsDamaged: true }
+        )
+        {
+            return $"the data directory is invalid, or pg_rewind was interrupted; {Advise(view, Waits.UnusableData)}";
         }
 
         if (!view.IsRunning() && server.CreationBackoff.FailureCount is > 0 and var count)
@@ -161,7 +207,8 @@ internal static class NodeProblem
 
         if (SyncPolicy.AreCommitsBlocked(view) == true)
         {
-            return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";
+            return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on; "
+                + Advise(view, Waits.StrictMode);
         }
 
         if (Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason)

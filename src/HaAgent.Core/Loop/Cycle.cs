@@ -131,6 +131,7 @@ internal sealed class Cycle(
         )
         {
             IsTick = _tickDue,
+            Scope = dependencies.Identity.Scope,
             FloatingIp = dependencies.FloatingIp?.Latest,
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,

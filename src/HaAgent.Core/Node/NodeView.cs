@@ -41,6 +41,9 @@ public sealed record NodeView(
     /// <summary>The wall-clock time. It is used for schedules and never for safety deadlines.</summary>
     public DateTimeOffset Utc { get; init; }
 
+    /// <summary>The name of the cluster. It is used only in messages.</summary>
+    public string Scope { get; init; } = "CLUSTER";
+
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>

@@ -35,10 +35,13 @@ internal static class NodeViewExtensions
     /// Returns whether the cluster has had no leader for a whole <c>ttl</c> during which this node was registered in
     /// the DCS. By then, every member that can reach the DCS has registered too.
     /// </summary>
-    public static bool IsLeaderlessForTtl(this NodeView view) =>
+    public static bool IsLeaderlessForTtl(this NodeView view) => view.IsLeaderlessFor(view.Settings.Ttl);
+
+    /// <summary>Like <see cref="IsLeaderlessForTtl"/>, for any duration.</summary>
+    public static bool IsLeaderlessFor(this NodeView view, TimeSpan duration) =>
         view.IsLeaderless()
         && view.State.Dcs.RegisteredSince is { } since
-        && view.At >= Instant.Max(since, view.State.Dcs.Loss?.At ?? since) + view.Settings.Ttl;
+        && view.At >= Instant.Max(since, view.State.Dcs.Loss?.At ?? since) + duration;
 
     public static NodeName LeaderName(this NodeView view) => view.Cluster?.LeaderName ?? NodeName.None;
 

@@ -114,6 +114,13 @@ internal static class Eligibility
         }
     }
 
+    /// <summary>Checks that enough synchronous standbys have reported that they are not ahead of this node.</summary>
+    /// <remarks>With quorum commit, an acknowledged commit may exist on only some of them.</remarks>
+    public static Reason? CheckQuorum(NodeView view) =>
+        SyncElection.CountMissingVotes(view) is > 0 and var missing
+            ? new Reason(ReasonId.QuorumNotReached, new Facts { Text = $"{missing}" })
+            : null;
+
     /// <summary>Returns whether <c>maximum_lag_on_failover</c> excludes a member that is at the given LSN.</summary>
     public static bool ExceedsLagLimit(NodeView view, NodeName name, Lsn position)
     {

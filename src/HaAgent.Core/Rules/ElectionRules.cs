@@ -346,21 +346,8 @@ internal static class ElectionRules
         return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
     }
 
-    private static Decision? WaitForQuorum(NodeView view)
-    {
-        // With quorum commit, an acknowledged commit may exist on only some of the synchronous standbys. This node must
-        // therefore be compared with enough of them to be sure that it has every such commit.
-        var missingVotes = SyncElection.CountMissingVotes(view);
-        if (missingVotes <= 0)
-        {
-            return null;
-        }
-
-        return new Wait(
-            new Reason(ReasonId.QuorumNotReached, new Facts { Text = $"{missingVotes}" }),
-            GetRecheckTime(view)
-        );
-    }
+    private static Decision? WaitForQuorum(NodeView view) =>
+        Eligibility.CheckQuorum(view) is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
 
     private static Decision? WaitForPeerWithTlsError(NodeView view)
     {

@@ -114,6 +114,7 @@ internal sealed class InvariantMonitor
         _cluster.WriteRefused += _writeOutcomes.OnWriteRefused;
         _cluster.IterationCompleted += (node, status) => OnIterationCompleted(node, status.Decision.Reason.Id);
         _cluster.IterationCompleted += (_, status) => CountShortTtl(status);
+        _cluster.IterationCompleted += CheckEndOfWait;
         _cluster.IterationCompleted += _callbacks.OnIterationCompleted;
         _cluster.CallbackRun += _callbacks.OnCallback;
         _cluster.PrePromoteSucceeded += _prePromote.OnPrePromoteSucceeded;
@@ -229,6 +230,17 @@ internal sealed class InvariantMonitor
         _cluster.Postgres.BecameWritable += server => _gate.OnBecameWritable(GetNode(server));
         _cluster.Postgres.RewindStarted += (target, source) => _newerHistory.OnDataDestroyed(target, source, "rewound");
         _cluster.Postgres.Discarded += CheckDiscard;
+    }
+
+    private void CheckEndOfWait(SimNode node, NodeStatus status)
+    {
+        if (status.Decision is Decision.Wait { Reason.Id: var reason } && Waits.FindEnd(reason) is null)
+        {
+            _cluster.Violations.Add(
+                "rules",
+                $"{node} waits for {reason} (rule {status.RuleId}), which has no declared end"
+            );
+        }
     }
 
     private void CheckWriteGate(SimNode node, NodeStatus status)

@@ -1,5 +1,7 @@
 using System.Text;
 using HaAgent.Core.Loop;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Tests.Decisions.Examples;
 
 namespace HaAgent.Core.Tests.Decisions.Document;
 
@@ -16,7 +18,15 @@ internal static class DecisionsDocument
 
         The agent evaluates the rule sets in the order shown here, each from top to bottom. The first rule that applies
         makes the decision, and the remaining rules are not evaluated. A rule that belongs to several rule sets is
-        listed in each of them. The last column marks the rules that are skipped while the cluster is paused.
+        listed in each of them. The third column marks the rules that are skipped while the cluster is paused.
+
+        The last column states how a rule's wait ends: at a deadline, through an action of the agents, or by an
+        operator's decision.
+
+        ## Waits that need an operator
+
+        These waits end by themselves only if their cause does, for example when a lost member returns.
+        `haagentctl list` prints the command below the member table, with the names filled in.
 
         """;
 
@@ -35,16 +45,33 @@ internal static class DecisionsDocument
     public static string Render()
     {
         var text = new StringBuilder(Introduction);
+        foreach (var wait in Waits.ForOperator)
+        {
+            var advice = char.ToUpperInvariant(wait.Advice[0]) + wait.Advice[1..];
+            text.Append($"\n### {wait.Situation}\n\n{wait.Why}.\n{advice}:\n\n```\n{wait.Command}\n```\n");
+        }
+
         foreach (var ruleSet in Decider.RuleSets)
         {
             text.Append($"\n## {ruleSet.Name}\n\n{ruleSet.Description}\n\n");
-            text.Append("| Rule | Description | During a pause |\n| --- | --- | --- |\n");
+            text.Append("| Rule | Description | During a pause | End of the wait |\n| --- | --- | --- | --- |\n");
             foreach (var rule in ruleSet.Rules)
             {
-                text.Append($"| {rule.Id} | {rule.Description} | {(rule.IsAutomatic ? "skipped" : "")} |\n");
+                var ends = WaitsTests.ReasonsByRule[rule.Id].Order().Select(DescribeEnd).OfType<string>().Distinct();
+                text.Append($"| {rule.Id} | {rule.Description} | {(rule.IsAutomatic ? "skipped" : "")} ");
+                text.Append($"| {string.Join(' ', ends)} |\n");
             }
         }
 
         return text.Append(RuleFailureSection).ToString();
     }
+
+    private static string? DescribeEnd(ReasonId reason) =>
+        Waits.FindEnd(reason) switch
+        {
+            WaitEnd.Deadline deadline => $"Deadline: {deadline.Limit}.",
+            WaitEnd.Action action => $"Action: {action.Description}.",
+            WaitEnd.Operator => "[Operator](#waits-that-need-an-operator).",
+            _ => null,
+        };
 }

@@ -1,0 +1,33 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Reasons;
+
+/// <summary>How a decision to wait ends. docs/decisions.md prints the texts, which have no final period.</summary>
+internal abstract record WaitEnd
+{
+    private WaitEnd() { }
+
+    /// <summary>The member is serving in its role, and waits for nothing.</summary>
+    public sealed record SteadyState : WaitEnd;
+
+    /// <summary>The wait ends after a known time, even if nothing else changes.</summary>
+    public sealed record Deadline(string Limit) : WaitEnd;
+
+    /// <summary>An agent keeps gathering the missing evidence, or works to remove the cause.</summary>
+    public sealed record Action(string Description) : WaitEnd;
+
+    /// <summary>Unless the cause ends by itself, an operator must decide.</summary>
+    /// <param name="Situation">The heading in docs/decisions.md.</param>
+    /// <param name="Why">Why no automatic action is safe.</param>
+    /// <param name="Advice">The text that precedes the command.</param>
+    /// <param name="Command">The command, with the placeholders <c>CLUSTER</c> and <c>MEMBER</c>.</param>
+    public sealed record Operator(string Situation, string Why, string Advice, string Command) : WaitEnd
+    {
+        /// <summary>Returns the advice and the command for <c>haagentctl list</c>.</summary>
+        public string Describe(string scope, NodeName member) =>
+            $"{Advice}: "
+            + Command
+                .Replace("MEMBER", member.Value, StringComparison.Ordinal)
+                .Replace("CLUSTER", scope, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,165 @@
+using System.Collections.Immutable;
+using static HaAgent.Core.Reasons.ReasonId;
+
+namespace HaAgent.Core.Reasons;
+
+/// <summary>Declares how each wait ends. A rule may wait only for a reason that is listed here.</summary>
+/// <remarks>See docs/adr/0058-every-wait-ends.md.</remarks>
+internal static class Waits
+{
+    public static readonly WaitEnd.Operator Pause = new(
+        "The cluster is paused",
+        "A pause gives the operator control of PostgreSQL, and the agents do not know what is being done",
+        "when the maintenance is finished, run",
+        "haagentctl resume CLUSTER"
+    );
+
+    public static readonly WaitEnd.Operator MissingCommits = new(
+        "No remaining member is known to have enough WAL",
+        "A promotion could lose more acknowledged commits than the settings allow, and a member that is down may still have them",
+        "start a member that has the missing WAL, or accept the loss with",
+        "haagentctl failover CLUSTER --candidate MEMBER"
+    );
+
+    public static readonly WaitEnd.Operator FaultyPrimary = new(
+        "The primary has a fault, and no failover is allowed",
+        "A restart does not repair a disk, and each other member has a fault too or may lack too many commits; or unwritable_timeout is off",
+        "remove the fault, or accept the possible loss of commits with",
+        "haagentctl failover CLUSTER --candidate MEMBER"
+    );
+
+    public static readonly WaitEnd.Operator UnfencedPrimary = new(
+        "The previous primary runs without its agent and lease guard",
+        "Nothing is left on that host to stop the server, so a promotion would create a second primary",
+        "on the previous primary's host, stop PostgreSQL or run",
+        "systemctl start haagent"
+    );
+
+    public static readonly WaitEnd.Operator UnlistedInFailsafe = new(
+        "The remaining members are not listed in /failsafe",
+        "The previous leader may still accept writes in failsafe mode, without any promise from these members",
+        "if its PostgreSQL is certainly stopped, run this command, adapted to your namespace and DCS",
+        "etcdctl put /service/CLUSTER/failsafe '{}'"
+    );
+
+    public static readonly WaitEnd.Operator ExcludedBySettings = new(
+        "The settings forbid the remaining members to lead",
+        "The nofailover tag, a required watchdog and an unsupported protection of commits are instructions that the agent must not override",
+        "to let this member lead, change its settings and run",
+        "haagentctl reload CLUSTER MEMBER"
+    );
+
+    public static readonly WaitEnd.Operator UnusableData = new(
+        "A member's data cannot be used or repaired",
+        "The directory may hold the only copy of some commits, or the settings forbid its removal; the other members are not affected",
+        "to discard this data, run",
+        "haagentctl reinit CLUSTER MEMBER"
+    );
+
+    public static readonly WaitEnd.Operator StrictMode = new(
+        "Strict synchronous mode has no standby",
+        "A commit would exist on one server only, which synchronous_mode_strict forbids",
+        "start a standby, or allow unreplicated commits with",
+        "haagentctl edit-config CLUSTER -s synchronous_mode_strict=false"
+    );
+
+    /// <summary>All waits that need an operator. In the last one, the commits wait rather than a rule.</summary>
+    public static readonly ImmutableArray<WaitEnd.Operator> ForOperator =
+    [
+        Pause,
+        MissingCommits,
+        FaultyPrimary,
+        UnfencedPrimary,
+        UnlistedInFailsafe,
+        ExcludedBySettings,
+        UnusableData,
+        StrictMode,
+    ];
+
+    /// <summary>Returns how a wait for this reason ends; null if no rule may wait for it.</summary>
+    public static WaitEnd? FindEnd(ReasonId reason) =>
+        reason switch
+        {
+            Leading or LeadingStandbyCluster or Following or NotStreaming or FailsafeActive or RequestAwaitsSchedule =>
+                new WaitEnd.SteadyState(),
+
+            FencingInProgress => new WaitEnd.Deadline("SIGKILL follows"),
+            DcsRequestPending or LeaseExpiredEarly => new WaitEnd.Deadline("retry_timeout"),
+            ConfirmingLock or ReclaimingLock or LeaseTooShortToStart => new WaitEnd.Deadline(
+                "the lease is renewed or expires"
+            ),
+            Abstaining
+            or PromotionKeepsFailing
+            or FailsafePromiseActive
+            or WaitingForReclaim
+            or BehindReleasedLeader
+            or PeerTlsFailed
+            or PeerIsHealthier
+            or ReplayPaused => new WaitEnd.Deadline("ttl"),
+            PeerHasMoreSlots or PeerHasLessToReplay or CrashHandoverPolling => new WaitEnd.Deadline("5 s"),
+            WaitingForPeers
+            or PollingPeers
+            or WriteGatePollingMembers
+            or WriteFaultPollingCandidates
+            or SwitchoverPollingCandidates
+            or FailoverAfterCrash
+            or StartTimedOut => new WaitEnd.Deadline("the poll times out after 2 s"),
+            SwitchoverAwaitsStreaming or HandoverAwaitsCandidate or ReadyToTakeOver => new WaitEnd.Deadline(
+                "the leader gives up the request"
+            ),
+            PrimaryRaceBackoff => new WaitEnd.Deadline("primary_race_backoff"),
+            StartFailedBackoff or RepairBackoff => new WaitEnd.Deadline("the end of the backoff"),
+            WaitingForSyncRelease => new WaitEnd.Deadline("twice loop_wait"),
+            StartingAsPrimary => new WaitEnd.Deadline("primary_start_timeout"),
+            SteppingDown => new WaitEnd.Deadline("3 s without progress"),
+            WriteFaultAwaitsTimeout or WriteFaultAwaitsRestart or PromotionInProgress or PromotionAwaitsCheckpointer =>
+                new WaitEnd.Deadline("unwritable_timeout"),
+
+            DcsUnavailable or AcquiringInitializeKey => new WaitEnd.Action("the DCS is read again"),
+            PeerIsAhead
+            or PeerHasHigherPriority
+            or YieldingToRequestedCandidate
+            or PrimaryStillAlive
+            or PeerIsPrimary => new WaitEnd.Action("the other member is polled until it leads or drops out"),
+            WaitingForLeader or ReinitAwaitsLeader or RewindNeeded or RewindAwaitsCheckpoint or CheckingDivergence =>
+                new WaitEnd.Action("the members with intact data elect and prepare a primary"),
+            StartingAsReplica
+            or BootstrapStillStarting
+            or StartTimedOutWithoutCandidate
+            or ServerNotResponding
+            or PositionUnknown
+            or WriteProbeFailed => new WaitEnd.Action("the server is probed, and stopped if it hangs"),
+            ReadingWalEnd or DirectoryUnreadable => new WaitEnd.Action("the data directory is read again"),
+            GuardStarting or GuardUnavailable => new WaitEnd.Action(
+                "the lease guard is started again, and another member may lead"
+            ),
+            GuardFired or KilledProcessesRemain or WaitingForServerExit => new WaitEnd.Action(
+                "the processes are terminated, and the lock is released"
+            ),
+            JobRunning => new WaitEnd.Action("the job finishes, times out or is canceled"),
+            RuleFailed => new WaitEnd.Action("the rules are evaluated again"),
+
+            PauseNotRunning
+            or PauseReplica
+            or PausePrimaryWithoutLock
+            or PauseWaitingToPromote
+            or DirectoryEmptyInPause
+            or SystemIdMismatchInPause
+            or WriteFaultInPause => Pause,
+            NotSynchronous
+            or QuorumNotReached
+            or LagTooLarge
+            or TimelineBehind
+            or DataBehind
+            or DataUnverified
+            or NewerTimelineKnown
+            or PeerHasMoreWal => MissingCommits,
+            WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
+            StillReceivingWal => UnfencedPrimary,
+            NotListedInFailsafe => UnlistedInFailsafe,
+            NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,
+            DirectoryInvalid or DirectoryDamaged or DivergedNeedsReinit or RewindFailed or NewerHistoryKept =>
+                UnusableData,
+            _ => null,
+        };
+}

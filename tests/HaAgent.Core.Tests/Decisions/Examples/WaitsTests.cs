@@ -1,0 +1,65 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Loop;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Checks that every wait declares how it ends.</summary>
+public class WaitsTests
+{
+    /// <summary>The reasons for which each rule waits in the examples and the random views, by rule ID.</summary>
+    internal static ILookup<string, ReasonId> ReasonsByRule { get; } =
+        RuleTests
+            .Examples.Select(example => example.View)
+            .Concat(RandomViews.All)
+            .Select(Decider.Decide)
+            .Where(result => result.Decision is Decision.Wait)
+            .Select(result => (result.RuleId, result.Decision.Reason.Id))
+            .Distinct()
+            .ToLookup(wait => wait.RuleId, wait => wait.Id);
+
+    [Fact]
+    public void EveryRuleThatWaitsDeclaresTheEnd() =>
+        Assert.Empty(
+            from rule in ReasonsByRule
+            from reason in rule
+            where Waits.FindEnd(reason) is null
+            select $"{rule.Key} {reason}"
+        );
+
+    [Fact]
+    public void EveryOperatorWaitIsInTheDocumentedList() =>
+        Assert.Empty(
+            Enum.GetValues<ReasonId>().Select(Waits.FindEnd).OfType<WaitEnd.Operator>().Except(Waits.ForOperator)
+        );
+
+    [Fact]
+    public void MemberPublishesTheCommand_WhenItWaitsForAnOperator()
+    {
+        var waits =
+            from example in RuleTests.Examples
+            let end = Waits.FindEnd(example.Reason) as WaitEnd.Operator
+            where end is not null && example.ExpectedType == typeof(Decision.Wait)
+            // A pause is not a problem while the cluster has a leader that can serve.
+            where end != Waits.Pause || example.View.IsLeaderless() || example.Reason == ReasonId.WriteFaultInPause
+            select (Example: example, Command: end.Command.Split("MEMBER")[0]);
+
+        Assert.NotEmpty(waits);
+        Assert.All(waits, wait =>
+            Assert.Contains(
+                wait.Command,
+                NodeProblem.Describe(AfterLongWait(wait.Example.View)),
+                StringComparison.Ordinal
+            )
+        );
+    }
+
+    private static NodeView AfterLongWait(NodeView view)
+    {
+        var start = view.At - view.Settings.Ttl;
+        var loss = view.State.Dcs.Loss is { } known ? known with { At = start } : null;
+        return view with { State = view.State.With(new() { RegisteredSince = start, Loss = loss }) };
+    }
+}
