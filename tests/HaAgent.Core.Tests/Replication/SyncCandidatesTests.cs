@@ -86,6 +86,29 @@ public class SyncCandidatesTests
             )
         );
 
+    [Theory]
+    [InlineData(SyncMode.On, 1, "c")]
+    [InlineData(SyncMode.Quorum, 1, "c")]
+    [InlineData(SyncMode.On, 2, "c,b")]
+    [InlineData(SyncMode.Quorum, 2, "c,b")]
+    public void KeepsStandbyWithWriteFault_OnlyIfItIsNeeded(SyncMode mode, int count, string expected)
+    {
+        NodeView view = Given
+            .Primary()
+            .WithCluster(c =>
+                c with
+                {
+                    Members = [.. c.Members.Select(m => m with { HasWriteFault = m.Name.Value == "b" })],
+                }
+            );
+        var sql = view.Sql()! with { WalSenders = [Sender("b", state: WalSenderSyncState.Sync), Sender("c")] };
+        var settings = OneStandby with { Mode = mode, NodeCount = count };
+        Assert.Equal(
+            expected,
+            string.Join(',', SyncCandidates.SelectStandbys(sql, view.Cluster!, settings, view.Self, _ => false))
+        );
+    }
+
     private static WalSender Sender(
         string name,
         ulong behind = 0,

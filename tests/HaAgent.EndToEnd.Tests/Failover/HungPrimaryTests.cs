@@ -26,10 +26,10 @@ public class HungPrimaryTests : ClusterTestBase
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
 
         // Within the minimum interval, only an operator can cause another failover.
-        SuspendPostgres(successor);
+        successor.SuspendPostgres();
         await WaitForListedProblemAsync(
             successor,
-            "PostgreSQL does not respond to new connections; there is no failover until"
+            "PostgreSQL does not respond to new connections; the agent restarts PostgreSQL"
         );
         (await Cluster.Ctl.RunAsync(["failover", "--candidate", leader.Name, "--force"])).EnsureSuccess();
         await Cluster.WaitForLeaderAsync(leader, ShortTimeout);
@@ -43,13 +43,13 @@ public class HungPrimaryTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        SuspendPostgres(leader);
+        leader.SuspendPostgres();
         (await Cluster.Ctl.RunAsync(["restart", Cluster.Scope, leader.Name, "--force"])).EnsureSuccess();
         await Cluster.WaitForLeaderAsync(leader, ShortTimeout);
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        SuspendPostgres(leader);
+        leader.SuspendPostgres();
         (await Cluster.Ctl.RunAsync(["switchover", "--force"])).EnsureSuccess();
         var successor = await Cluster.WaitForLeaderAsync(ShortTimeout, otherThan: leader);
         await AssertNoRowsLostAsync(writer, successor);
@@ -134,7 +134,7 @@ public class HungPrimaryTests : ClusterTestBase
         var (leader, volume) = await StartOnLoopVolumeAsync(CreateOptions(TimeoutSeconds) with { Nodes = 1 });
 
         // Suspend the server, because its next write would crash it before the probe has failed often enough.
-        SuspendPostgres(leader);
+        leader.SuspendPostgres();
         await volume.AbortAsync();
 
         await WaitForFaultAsync(leader, "disk_failed");
@@ -227,15 +227,6 @@ public class HungPrimaryTests : ClusterTestBase
             LoopWaitSeconds = 2,
             DcsOverrides = new() { ["haagent"] = new JsonObject { ["unwritable_timeout"] = timeout } },
         };
-
-    private static void SuspendPostgres(TestNode node)
-    {
-        LinuxProcesses.Send(node.FindPostmasterPid()!.Value, Signal.Stop);
-        foreach (var process in node.GetPostgresProcesses())
-        {
-            LinuxProcesses.Send(process.Pid, Signal.Stop);
-        }
-    }
 
     /// <summary>Waits until the metrics show the fault, and asserts that <c>/primary</c> then fails.</summary>
     private static async Task WaitForFaultAsync(TestNode node, string fault)

@@ -137,6 +137,36 @@ public class WriteProbeTests
     }
 
     [Fact]
+    public async Task ReportsShutdown_WhileItWaitsForClient()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var source = a.CreateDataSource();
+        await using var client = await source.OpenConnectionAsync(TestServer.Cancellation);
+
+        a.Server.Signal(StopMode.Smart);
+
+        await WaitForFaultAsync(a, WriteFault.ShuttingDown);
+    }
+
+    [Fact]
+    public async Task ReportsHungRecovery_OnlyWhileOneOfItsProcessesIsStopped()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await Eventually.HoldsAsync("b streams", TestServer.WaitTimeout, async () =>
+            (await b.ProbeAsync()).IsStreaming
+        );
+        foreach (var title in (string[])[": walreceiver", ": startup"])
+        {
+            var process = LinuxProcesses
+                .FindByWorkingDirectory(b.Options.DataDirectory)
+                .Single(p => p.Title.Contains(title, StringComparison.Ordinal));
+            await WhileSuspendedAsync(process.Pid, () => WaitForFaultAsync(b, WriteFault.RecoveryHung));
+            await WaitForFaultAsync(b, WriteFault.None);
+        }
+    }
+
+    [Fact]
     public async Task Succeeds_WhenServerRefusesTheLogin()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -244,6 +274,14 @@ public class WriteProbeTests
         Assert.Equal(default, await server.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
         return (await File.ReadAllLinesAsync(server.Options.PostmasterLog, TestServer.Cancellation))[before.Length..];
     }
+
+    private static async Task WaitForFaultAsync(TestServer server, WriteFault fault) =>
+        await Eventually.HoldsAsync(
+            $"the probe reports {fault}",
+            TestServer.WaitTimeout,
+            async () => (await server.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server == fault,
+            TestServer.Cancellation
+        );
 
     private static bool IsLogin(string line) => line.Contains("connection authorized", StringComparison.Ordinal);
 

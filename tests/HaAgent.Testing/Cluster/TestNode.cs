@@ -171,6 +171,16 @@ public sealed partial class TestNode : IAsyncDisposable
     /// <summary>Simulates a crash of PostgreSQL by killing all of its processes. The agent keeps running.</summary>
     public void KillPostgres() => LinuxProcesses.KillAll(GetPostgresProcesses);
 
+    /// <summary>Sends SIGSTOP to all processes of the server.</summary>
+    public void SuspendPostgres()
+    {
+        LinuxProcesses.Send(FindPostmasterPid()!.Value, Signal.Stop);
+        foreach (var process in GetPostgresProcesses())
+        {
+            LinuxProcesses.Send(process.Pid, Signal.Stop);
+        }
+    }
+
     /// <summary>Simulates the loss of the host by killing the agent, the lease guard and PostgreSQL.</summary>
     public async Task KillHostAsync()
     {
