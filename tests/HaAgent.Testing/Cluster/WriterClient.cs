@@ -1,3 +1,4 @@
+using System.Data;
 using System.Globalization;
 using Npgsql;
 
@@ -16,6 +17,7 @@ public sealed class WriterClient : IAsyncDisposable
     private readonly List<AcknowledgedRow> _rows = [];
     private readonly TimeSpan _interval;
     private readonly bool _waitsForPromotion;
+    private readonly TimeSpan? _sessionLifetime;
     private Task _writeLoop = Task.CompletedTask;
     private long _lastId;
     private int _failureCount;
@@ -23,8 +25,8 @@ public sealed class WriterClient : IAsyncDisposable
     private string _lastFailure = "";
     private string _firstFailure = "";
 
-    private WriterClient(TimeSpan interval, bool waitsForPromotion) =>
-        (_interval, _waitsForPromotion) = (interval, waitsForPromotion);
+    private WriterClient(TimeSpan interval, bool waitsForPromotion, TimeSpan? sessionLifetime = null) =>
+        (_interval, _waitsForPromotion, _sessionLifetime) = (interval, waitsForPromotion, sessionLifetime);
 
     public const string Table = "ledger";
 
@@ -44,9 +46,17 @@ public sealed class WriterClient : IAsyncDisposable
     /// </summary>
     /// <param name="targets">The connection strings of the servers.</param>
     /// <param name="interval">The delay after each commit, and after each attempt that a standby has rejected.</param>
-    public static WriterClient StartOnEach(IReadOnlyList<string> targets, TimeSpan interval)
+    /// <param name="sessionLifetime">
+    /// If set, a session that has committed is replaced at this age, so that a server that accepts no connections
+    /// interrupts the client. A failed attempt is then repeated only after <paramref name="interval"/>.
+    /// </param>
+    public static WriterClient StartOnEach(
+        IReadOnlyList<string> targets,
+        TimeSpan interval,
+        TimeSpan? sessionLifetime = null
+    )
     {
-        var writer = new WriterClient(interval, waitsForPromotion: true);
+        var writer = new WriterClient(interval, waitsForPromotion: true, sessionLifetime);
         writer._writeLoop = Task.WhenAll(targets.Select(target => Task.Run(() => writer.WriteAsync([target]))));
         return writer;
     }
@@ -189,7 +199,10 @@ public sealed class WriterClient : IAsyncDisposable
                 insert.Parameters.Add(parameter);
                 var warning = "";
                 connection.Notice += (_, e) => warning = e.Notice.MessageText;
-                while (!_stop.IsCancellationRequested)
+                var (openedAt, isExpired) = (Clock.GetTimestamp(), false);
+
+                // A standby that is shutting down may reject the last write and then close the connection.
+                while (!_stop.IsCancellationRequested && !isExpired && connection.State == ConnectionState.Open)
                 {
                     // Each attempt uses a new id, because a row whose response was lost may or may not be committed.
                     var id = parameter.TypedValue = Interlocked.Increment(ref _lastId);
@@ -209,6 +222,7 @@ public sealed class WriterClient : IAsyncDisposable
                     }
 
                     RecordRow(new AcknowledgedRow(id, sentAt, Clock.GetTimestamp()));
+                    isExpired = Clock.GetElapsedTime(openedAt) > _sessionLifetime;
                     await Task.Delay(_interval, Clock, _stop.Token);
                 }
             }
@@ -277,7 +291,7 @@ public sealed class WriterClient : IAsyncDisposable
 
         try
         {
-            await Task.Delay(GetRetryDelay(), Clock, _stop.Token);
+            await Task.Delay(_sessionLifetime is null ? GetRetryDelay() : _interval, Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {

@@ -20,15 +20,17 @@ public sealed class WriterWitness : IAsyncDisposable
         "INSERT INTO witness DEFAULT VALUES RETURNING ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::int";
 
     private static readonly TimeProvider Clock = TimeProvider.System;
-    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromMilliseconds(40);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
     private readonly List<WitnessedWrite> _writes = [];
     private readonly bool _commitsLocally;
+    private readonly TimeSpan _interval;
     private Task _writeLoops = Task.CompletedTask;
 
-    private WriterWitness(bool commitsLocally) => _commitsLocally = commitsLocally;
+    private WriterWitness(bool commitsLocally, TimeSpan interval) =>
+        (_commitsLocally, _interval) = (commitsLocally, interval);
 
     public const string CreateTableSql = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
 
@@ -41,9 +43,14 @@ public sealed class WriterWitness : IAsyncDisposable
 
     /// <param name="servers">For each node's name, a function that returns its current connection string.</param>
     /// <param name="commitsLocally">See <see cref="ClusterOptions.WitnessCommitsLocally"/>.</param>
-    public static WriterWitness Start(IReadOnlyDictionary<string, Func<string>> servers, bool commitsLocally)
+    /// <param name="interval">The delay after each attempt, or null for 40 ms.</param>
+    public static WriterWitness Start(
+        IReadOnlyDictionary<string, Func<string>> servers,
+        bool commitsLocally,
+        TimeSpan? interval = null
+    )
     {
-        var witness = new WriterWitness(commitsLocally);
+        var witness = new WriterWitness(commitsLocally, interval ?? DefaultInterval);
         witness._writeLoops = Task.WhenAll(
             servers.Select(server => Task.Run(() => witness.WriteUntilStoppedAsync(server.Key, server.Value)))
         );
@@ -149,7 +156,7 @@ public sealed class WriterWitness : IAsyncDisposable
                 while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
                 {
                     await WriteOnceAsync(node, insert);
-                    await Task.Delay(WriteInterval, Clock, _stop.Token);
+                    await Task.Delay(_interval, Clock, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -186,7 +193,7 @@ public sealed class WriterWitness : IAsyncDisposable
     {
         try
         {
-            await Task.Delay(WriteInterval, Clock, _stop.Token);
+            await Task.Delay(_interval, Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {
