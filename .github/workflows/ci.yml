@@ -115,3 +115,32 @@ jobs:
         with:
           name: test-results
           path: artifacts/test-results
+
+  compare:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 50
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # MinVer derives the version from git tags.
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+
+      - name: Run 30 new plans against HaAgent and Patroni
+        timeout-minutes: 45
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh soak compare --first-seed "$((GITHUB_RUN_NUMBER * 30))"
+
+      - name: Make root's files readable for the upload
+        if: ${{ !cancelled() }}
+        run: sudo chown --recursive "$USER:" "$GITHUB_WORKSPACE"
+
+      - name: Upload the report and the logs
+        if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v7
+        with:
+          name: compare
+          path: artifacts/compare-*

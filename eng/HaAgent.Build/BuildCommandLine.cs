@@ -34,7 +34,7 @@ internal static class BuildCommandLine
                 suites.NewestEtcdAsync
             ),
             CreatePostgresVerb(suites),
-            CreateSoakVerb(suites),
+            CreateSoakVerb(suites, programs),
             CreateVerbWithArguments(
                     "mutants",
                     "Check that the simulator detects all mutants, or the named ones.",
@@ -152,7 +152,7 @@ internal static class BuildCommandLine
         return command.WithAction(result => suites.PostgresAsync(result.GetValue(majors) ?? []));
     }
 
-    private static Command CreateSoakVerb(SuiteVerbs suites)
+    private static Command CreateSoakVerb(SuiteVerbs suites, ProgramVerbs programs)
     {
         var soak = CreateVerb("soak", "Run a long measurement on real clusters. The default is \"renewals\".")
             .WithAction(_ => suites.SoakAsync(SoakSuites.Renewals));
@@ -179,6 +179,7 @@ internal static class BuildCommandLine
         );
         soak.Add(CreateOverloadVerb(suites));
         soak.Add(CreateProfileSoakVerb(suites));
+        soak.Add(CreateCompareVerb(programs));
         return soak;
 
         Command CreateFixedVerb(string name, string description, TestSuite suite) =>
@@ -199,6 +200,28 @@ internal static class BuildCommandLine
                 suites.SoakAsync(suite(result.GetValue(count), result.GetValue(seed) ?? Random.Shared.Next(32768)))
             );
         }
+    }
+
+    private static Command CreateCompareVerb(ProgramVerbs programs)
+    {
+        var compare = CreateVerbWithArguments(
+            "compare",
+            """
+            The same random faults and operator actions against HaAgent and Patroni. Needs root.
+              --plans N       run N plans instead of 30
+              --first-seed N  begin with seed N instead of 1
+              --seed N        run only this plan; may be repeated
+              --parallel N    run N plans at a time instead of 6
+              --list          print the plans without running them
+              --dcs NAME      use etcd (default) or consul
+              --bin DIR       measure the programs in DIR instead of artifacts/publish
+            """
+        );
+
+        // On a shared disk, the bootstrap of one cluster would delay the commits of all others.
+        return compare.WithAction(result =>
+            programs.BenchAsync(["compare", .. GetValues(result, "arguments")], inMemory: true)
+        );
     }
 
     private static Command CreateOverloadVerb(SuiteVerbs suites)

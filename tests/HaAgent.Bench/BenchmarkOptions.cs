@@ -5,11 +5,12 @@ using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Bench;
 
-/// <summary>The command-line options of <c>./build.sh bench</c>.</summary>
-/// <param name="Benchmark"><see cref="Clients"/>, <see cref="Failover"/> or <see cref="Footprint"/>.</param>
+/// <summary>The command-line options of <c>./build.sh bench</c> and <c>./build.sh soak compare</c>.</summary>
+/// <param name="Benchmark">The name of the benchmark, such as <see cref="Failover"/>.</param>
 internal sealed record BenchmarkOptions(string Benchmark)
 {
     public const string Clients = "clients";
+    public const string Compare = "compare";
     public const string Failover = "failover";
     public const string Footprint = "footprint";
 
@@ -17,6 +18,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
                ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
+               ./build.sh soak compare [--plans N] [--first-seed N] [--seed N]... [--parallel N] [--list]
+                                       [--bin DIR] [--dcs NAME]
           --ours       Measure only HaAgent, without Patroni.
           --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
           --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
@@ -49,9 +52,24 @@ internal sealed record BenchmarkOptions(string Benchmark)
     /// <summary>Each agent is measured with each of these. Only the failover benchmark can have several.</summary>
     public IReadOnlyList<TestDcsKind> DcsKinds { get; private init; } = [TestDcsKind.Etcd];
 
+    /// <summary>How many plans run at a time. Each has two clusters.</summary>
+    public int Parallelism { get; private init; } = 6;
+
+    /// <summary>Whether to print the plans instead of running them.</summary>
+    public bool ListsPlans { get; private init; }
+
+    public IReadOnlyList<int> Seeds =>
+        [.. SelectedSeeds is [] ? Enumerable.Range(FirstSeed, Plans) : SelectedSeeds.Distinct()];
+
+    private int Plans { get; init; } = 30;
+
+    private int FirstSeed { get; init; } = 1;
+
+    private int[] SelectedSeeds { get; init; } = [];
+
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
-        arguments is [Clients or Failover or Footprint, .. var rest]
+        arguments is [Clients or Compare or Failover or Footprint, .. var rest]
             ? new BenchmarkOptions(arguments[0]).With(rest)
             : null;
 
@@ -59,14 +77,15 @@ internal sealed record BenchmarkOptions(string Benchmark)
         arguments switch
         {
             [] => this,
-            ["--ours", .. var rest] => (this with { SkipPatroni = true }).With(rest),
+            ["--ours", .. var rest] when Benchmark != Compare => (this with { SkipPatroni = true }).With(rest),
             ["--minutes", var text, .. var rest] when Benchmark == Footprint && ParseCount(text) is { } minutes => (
                 this with
                 {
                     IdleTime = TimeSpan.FromMinutes(minutes),
                 }
             ).With(rest),
-            ["--rounds", var text, .. var rest] when Benchmark != Footprint && ParseCount(text) is { } rounds => (
+            ["--rounds", var text, .. var rest]
+                when Benchmark is Clients or Failover && ParseCount(text) is { } rounds => (
                 this with
                 {
                     Rounds = rounds,
@@ -84,6 +103,31 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     Paths = paths,
                 }
             ).With(rest),
+            ["--plans", var text, .. var rest] when Benchmark == Compare && ParseCount(text) is { } plans => (
+                this with
+                {
+                    Plans = plans,
+                }
+            ).With(rest),
+            ["--first-seed", var text, .. var rest] when Benchmark == Compare && ParseCount(text) is { } seed => (
+                this with
+                {
+                    FirstSeed = seed,
+                }
+            ).With(rest),
+            ["--seed", var text, .. var rest] when Benchmark == Compare && ParseCount(text) is { } seed => (
+                this with
+                {
+                    SelectedSeeds = [.. SelectedSeeds, seed],
+                }
+            ).With(rest),
+            ["--parallel", var text, .. var rest] when Benchmark == Compare && ParseCount(text) is { } count => (
+                this with
+                {
+                    Parallelism = count,
+                }
+            ).With(rest),
+            ["--list", .. var rest] when Benchmark == Compare => (this with { ListsPlans = true }).With(rest),
             ["--bin", var directory, .. var rest] when HasExecutables(directory) => (
                 this with
                 {

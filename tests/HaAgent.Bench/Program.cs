@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Bench;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Clients;
+using HaAgent.Bench.Compare;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Footprint;
 using HaAgent.Testing;
@@ -12,6 +13,12 @@ if (BenchmarkOptions.Parse(args) is not { } options)
 {
     Console.Error.WriteLine(BenchmarkOptions.Usage);
     return 2;
+}
+
+if (options.ListsPlans)
+{
+    Console.WriteLine(string.Join('\n', options.Seeds.Select(seed => $"Seed {seed}. {ComparePlan.Generate(seed)}")));
+    return 0;
 }
 
 if (options.BinDirectory is { } binDirectory)
@@ -29,6 +36,13 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var baseline = options.BaselineDirectory is { } other ? await MeasuredAgent.FindBaselineAsync(other) : null;
     var products = new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>();
     MeasuredAgent[] agents = [.. options.DcsKinds.SelectMany(_ => products, (dcs, agent) => agent with { Dcs = dcs })];
+    if (options.Benchmark == BenchmarkOptions.Compare)
+    {
+        return agents is [var ours, var theirs]
+            ? await new CompareSoak(ours, theirs, cancellationToken).RunAsync(options.Seeds, options.Parallelism)
+            : 1;
+    }
+
     var report = await (
         options.Benchmark switch
         {

@@ -22,15 +22,15 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync("HaAgent.Demo", arguments);
     }
 
-    public async Task<int> BenchAsync(string[] arguments)
+    public async Task<int> BenchAsync(string[] arguments, bool inMemory = false)
     {
         await DownloadConsulIfNamedAsync(arguments);
-        if (!arguments.Contains("--bin"))
+        if (!arguments.Contains("--bin") && !arguments.Contains("--list"))
         {
             await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         }
 
-        return await BuildAndRunAsync("HaAgent.Bench", arguments);
+        return await BuildAndRunAsync("HaAgent.Bench", arguments, inMemory);
     }
 
     public async Task<int> SimulateAsync(string[] arguments)
@@ -56,15 +56,15 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
             ? ConsulDownload.EnsureAsync(cancellation)
             : Task.CompletedTask;
 
-    private async Task<int> BuildAndRunAsync(string project, string[] arguments)
+    private async Task<int> BuildAndRunAsync(string project, string[] arguments, bool inMemory = false)
     {
         await DotNet.BuildAsync($"tests/{project}", cancellation);
-        return await RunAsync(Paths.GetExecutable(project), arguments);
+        return await RunAsync(Paths.GetExecutable(project), arguments, inMemory);
     }
 
-    private async Task<int> RunAsync(string program, string[] arguments)
+    private async Task<int> RunAsync(string program, string[] arguments, bool inMemory = false)
     {
-        await using var scope = new ProcessScope();
+        await using var scope = new ProcessScope(inMemory);
         var invocation = new Invocation(program, arguments) { Environment = NativePrograms.Environment };
         var exitCode = await scope.RunAsync(invocation, cancellation);
         return await scope.FindLeakedProcessesAsync() is { Count: > 0 } leftovers
