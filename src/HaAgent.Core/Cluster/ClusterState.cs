@@ -143,6 +143,16 @@ public sealed record ClusterState
             { } lines => new Timeline(lines[^1].ParentTimeline.Value + 1),
         };
 
+    /// <summary>
+    /// Whether the position reaches the final LSN that a primary published when it stopped, and no later timeline has
+    /// been started or reserved.
+    /// </summary>
+    public bool IsFinalLsnReachedAt(WalPosition position) =>
+        Status is { FinalTimeline.IsKnown: true, Optime.IsKnown: true }
+        && position.Timeline == Status.FinalTimeline
+        && position.Timeline >= HighestTimeline
+        && position.Lsn >= Status.Optime;
+
     /// <summary>Whether <c>/history</c> records the switch point at which the timeline ended.</summary>
     public bool HasSwitchPointFor(Timeline timeline) =>
         History is { } lines && lines.Any(line => line.ParentTimeline == timeline);

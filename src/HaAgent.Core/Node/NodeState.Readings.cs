@@ -28,6 +28,7 @@ public sealed partial record NodeState
         state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
         state = state.TrackDcsRollback(view with { State = state });
         state = state.TrackLockOrigin(view with { State = state });
+        state = state.DiscardObsoleteEvidence(view);
         state = state.TrackDataRollback(view with { State = state });
         state = state.ApplyDcsSnapshot(view with { State = state }).TrackAbandonedInitializeKey(view.Cluster);
         state = state with

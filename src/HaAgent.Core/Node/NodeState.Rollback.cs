@@ -111,6 +111,11 @@ public sealed partial record NodeState
             : this;
     }
 
+    private NodeState DiscardObsoleteEvidence(NodeView view)
+    {
+        return view.IsStoppedAndIdle() ? this : this with { Data = Data.WithoutCleanShutdown() };
+    }
+
     private NodeState TrackDataRollback(NodeView view)
     {
         if (view.Directory() is not { IsUnfinished: false } directory || view.HasSystemIdMismatch())
@@ -199,7 +204,8 @@ public sealed partial record NodeState
         }
 
         var isFlushed = directory.State is ControlState.ShutDown or ControlState.ShutDownInRecovery;
-        return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown, view.At);
+        data = data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown, view.At);
+        return isFlushed ? data.WithCleanShutdown(end) : data;
     }
 
     private DataEvidence ApplyClusterState(DataEvidence data, NodeView view, ClusterState cluster)
@@ -217,13 +223,14 @@ public sealed partial record NodeState
         }
 
         var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.WalEndIfBehind is null;
+        var hasAllCommits = isLeading || (data.WalEndIfBehind is null && HasReachedFinalLsn(view, cluster));
         var isCaughtUp = HasCaughtUp(view, cluster);
         data = data.WithRecord(
             record with
             {
                 ClusterTimeline =
                     isLeading || isCaughtUp ? view.Timeline() : GetLastLeaderTimeline(view, record, cluster),
-                IsUnverified = record.IsUnverified && !isLeading && MustStayUnverified(view, data, record.Sync),
+                IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
                 Upstream = GetLastUpstream(view, record),
             }
@@ -268,6 +275,20 @@ public sealed partial record NodeState
         var isListed = !sync.Voters.IsEmpty && sync.Lists(view.Self);
         var mayBeListed = isListed || view.Cluster is { Sync.IsUnreadable: true };
         return view.MustRespectSyncKey() && (mayBeListed || data.WalEndIfBehind is not null);
+    }
+
+    /// <summary>
+    /// Returns whether the server has all WAL of the last primary, and therefore every acknowledged commit, wherever
+    /// its data directory came from.
+    /// </summary>
+    private bool HasReachedFinalLsn(NodeView view, ClusterState cluster)
+    {
+        var mayBeRolledBack = Dcs.Rollback is not null || cluster.Members.Any(member => member.ReportsDcsRollback);
+
+        // A Patroni member reserves no timeline ID, so the name of the last leader must be checked too.
+        var hadLaterLeader = Dcs.LastWithLeader is { } last && last.LeaderName != cluster.Sync.Leader;
+        var isStatusCurrent = cluster.IsUnlocked && !mayBeRolledBack && !hadLaterLeader;
+        return isStatusCurrent && view.Sql() is { } sql && cluster.IsFinalLsnReachedAt(sql.WalPosition);
     }
 
     /// <summary>

@@ -145,15 +145,14 @@ internal static class SyncElection
     /// </summary>
     private static bool HasReachedFinalLsn(NodeView view)
     {
-        if (view.Cluster is not { Status: { FinalTimeline.IsKnown: true, Optime.IsKnown: true } status } cluster)
+        if (view.Cluster is not { } cluster || view.Sql() is not { } sql)
         {
             return false;
         }
 
         // A Patroni member reserves no timeline ID, so the name of the last leader must be checked too.
-        var hadLaterLeader =
-            MayHaveHadLaterLeader(view) || (view.State.Dcs.Loss is { } loss && loss.Leader != cluster.Sync.Leader);
-        return !hadLaterLeader && view.Timeline() == status.FinalTimeline && view.Position() >= status.Optime;
+        var hadLaterLeader = view.State.Dcs.Loss is { } loss && loss.Leader != cluster.Sync.Leader;
+        return !hadLaterLeader && cluster.IsFinalLsnReachedAt(sql.WalPosition);
     }
 
     private static int CountMissingVotes(NodeView view, SyncState sync)

@@ -26,6 +26,12 @@ public sealed record DataEvidence
     /// </summary>
     private Instant ReachedAdvancedAt { get; init; }
 
+    /// <summary>
+    /// Where the WAL of verified data ended after a clean shutdown; null once a server or a job has run again. It is
+    /// not saved, because a saved value could be restored together with an older copy of the data.
+    /// </summary>
+    private WalPosition? VerifiedEnd { get; init; }
+
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 
     internal DataEvidence WithRecord(NodeRecord record) => this with { Record = record };
@@ -90,6 +96,22 @@ public sealed record DataEvidence
         var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
         return isProven ? WithRecord(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
     }
+
+    /// <summary>
+    /// Records the end of the WAL of a server that was shut down cleanly. A copy that ends at the same position as the
+    /// verified data that it replaces is verified too.
+    /// </summary>
+    internal DataEvidence WithCleanShutdown(WalPosition end)
+    {
+        if (!end.Lsn.IsKnown || WalEndIfBehind is not null || (Record.IsUnverified && end != VerifiedEnd))
+        {
+            return this;
+        }
+
+        return this with { Record = Record with { IsUnverified = false }, VerifiedEnd = end };
+    }
+
+    internal DataEvidence WithoutCleanShutdown() => this with { VerifiedEnd = null };
 
     /// <summary>
     /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
