@@ -113,6 +113,13 @@ public sealed partial record NodeState
 
     private NodeState DiscardObsoleteEvidence(NodeView view)
     {
+        // A cluster that is bootstrapped from a backup has the system identifier of the old one, but not its history.
+        var isBootstrapRunning = Operation is { CreatesCluster: true } || view.Cluster is { Initialize: "", Leader: null };
+        if (isBootstrapRunning && view.Postgres.Directory is DataDirectory.Empty)
+        {
+            return this with { Data = new() };
+        }
+
         return view.IsStoppedAndIdle() ? this : this with { Data = Data.WithoutCleanShutdown() };
     }
 
@@ -235,7 +242,23 @@ public sealed partial record NodeState
                 Upstream = GetLastUpstream(view, record),
             }
         );
-        return isCaughtUp && record.HighestPosition.Timeline > view.Timeline() ? data.WithoutPosition() : data;
+        var followsRemotePrimary = view.Settings.Standby is not null && IsStreamingWithoutDivergence(view);
+        return (isCaughtUp || followsRemotePrimary) && IsRecordAheadOfUpstream(view, data) ? data.WithoutPosition() : data;
+    }
+
+    /// <summary>
+    /// Returns whether the server that this replica streams from lacks the recorded position too. That position is then
+    /// not part of the cluster's history, for example because the cluster was bootstrapped again from a backup.
+    /// </summary>
+    private static bool IsRecordAheadOfUpstream(NodeView view, DataEvidence data)
+    {
+        if (view.Sql() is not { Timeline.IsKnown: true } sql)
+        {
+            return false;
+        }
+
+        var hasAllUpstreamWal = sql.LatestEnd.IsKnown && sql.Position >= sql.LatestEnd;
+        return data.Record.HighestPosition.Timeline > sql.Timeline || (data.WalEndIfBehind is not null && hasAllUpstreamWal);
     }
 
     private static Upstream? GetLastUpstream(NodeView view, NodeRecord record)

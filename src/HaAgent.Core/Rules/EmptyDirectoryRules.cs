@@ -115,14 +115,19 @@ internal static class EmptyDirectoryRules
     private static bool MayBeBootstrapping(Member member) =>
         member.State is { } state && BootstrapStates.Contains(state);
 
-    /// <summary>Returns whether this node has seen the cluster before, or sees another member running.</summary>
+    /// <summary>Returns whether a member that this node has seen may still have data, or is running.</summary>
     /// <remarks>
     /// The node must then not bootstrap a second cluster: the initialize key might be missing merely because the DCS
     /// lost its data.
     /// </remarks>
     private static bool IsClusterKnownToExist(NodeView view) =>
-        view.State.Dcs.HasJoined
+        (view.State.Dcs.HasJoined && !AreAllDirectoriesEmpty(view))
         || view.Cluster?.Members.Any(member => member.Name != view.Self && HasRunningServer(member)) == true;
+
+    /// <summary>Returns whether all present members, and all under the last leader, report having no data.</summary>
+    private static bool AreAllDirectoriesEmpty(NodeView view) =>
+        view is { Cluster: { } cluster, State.Dcs.LastWithLeader: { LeaderMember: { } leader } last }
+        && last.Members.Concat(cluster.Members).Append(leader).All(member => cluster.FindMember(member.Name) is { Role: PostgresRole.Uninitialized });
 
     private static bool HasRunningServer(Member member) => member.IsRunning || member.State == PostgresState.Diverged;
 }
