@@ -6,6 +6,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Core.Threading;
+using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Doctor;
 using HaAgent.Events;
@@ -207,10 +208,13 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
+    private string ClusterPrefix => new DcsKeys(_options.Local.Namespace, _options.Local.Scope).Prefix;
+
     private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
     {
         using var nodeRecord = await NodeRecordFile.OpenAsync(
             _options.Postgres,
+            ClusterPrefix,
             Clock,
             _log.CreateLogger("HaAgent.Postgres")
         );
@@ -453,7 +457,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Peers = _peers,
             Guard = _guard,
             FloatingIp = _floatingIp,
-            PromiseFile = new PromiseFile(_options.Postgres, Clock),
+            PromiseFile = new PromiseFile(_options.Postgres, ClusterPrefix, Clock),
             NodeRecordFile = nodeRecord,
             Scripts = _scripts,
             Poolers = _poolers,

@@ -25,13 +25,15 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SidecarFile _file;
+    private readonly string _cluster;
     private readonly DiskThread _disk;
     private readonly TimeProvider _clock;
     private NodeRecord? _recordAtStartup;
 
-    private NodeRecordFile(PostgresOptions options, TimeProvider clock)
+    private NodeRecordFile(PostgresOptions options, string cluster, TimeProvider clock)
     {
         _file = new SidecarFile(options, "record");
+        _cluster = cluster;
         _disk = new DiskThread(clock);
         _clock = clock;
     }
@@ -40,13 +42,16 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     /// Creates the instance and loads the record that <see cref="Read"/> returns. If the file is corrupt or unreadable,
     /// the error is logged, and the record counts as absent.
     /// </summary>
-    public static async Task<NodeRecordFile> OpenAsync(PostgresOptions options, TimeProvider clock, ILogger log)
+    /// <param name="cluster">
+    /// The namespace and scope, as in <c>/service/demo/</c>. The record of another cluster counts as absent.
+    /// </param>
+    public static async Task<NodeRecordFile> OpenAsync(PostgresOptions options, string cluster, TimeProvider clock, ILogger log)
     {
-        var file = new NodeRecordFile(options, clock);
+        var file = new NodeRecordFile(options, cluster, clock);
         try
         {
             var json = await file._disk.RunAsync(file._file.Read, DiskTimeout).ConfigureAwait(false);
-            file._recordAtStartup = json is null ? null : Parse(json);
+            file._recordAtStartup = json is null ? null : Parse(json, cluster);
         }
         catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
         {
@@ -84,6 +89,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     {
         var json = new JsonObject
         {
+            ["cluster"] = _cluster,
             ["system_identifier"] = record.SystemIdentifier,
             ["copy_id"] = record.CopyId,
             ["timeline"] = record.HighestPosition.Timeline.Value,
@@ -106,11 +112,17 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         return true;
     }
 
-    private static NodeRecord Parse(string json)
+    private static NodeRecord? Parse(string json, string cluster)
     {
         if (!JsonInput.TryParse(json, out var root, out var problem))
         {
             throw new FormatException(problem);
+        }
+
+        // Earlier versions did not record the cluster.
+        if (root.TryGetProperty("cluster", out var owner) && ParseString(owner) != cluster)
+        {
+            return null;
         }
 
         return new NodeRecord

@@ -11,11 +11,14 @@ namespace HaAgent.Postgres.Persistence;
 /// promise is kept in a file next to the data directory, so that it still applies after the agent restarts.
 /// </summary>
 /// <remarks>
-/// The file has one line: the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
+/// The first line holds the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
 /// duration, and the leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the
-/// full duration applies again.
+/// full duration applies again. The second line names the cluster; earlier versions did not write it.
 /// </remarks>
-public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
+/// <param name="cluster">
+/// The namespace and scope, as in <c>/service/demo/</c>. A promise that was given in another cluster is ignored.
+/// </param>
+public sealed class PromiseFile(PostgresOptions options, string cluster, TimeProvider clock) : IPromiseFile
 {
     /// <summary>
     /// If the file is unreadable or corrupt, a promise of this duration is assumed. It is longer than any usual
@@ -38,13 +41,19 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
         var now = Instant.Now(clock);
         try
         {
-            if (_file.Read() is not { } line)
+            if (_file.Read() is not { } content)
             {
                 return null;
             }
 
-            var parts = line.Trim().Split(' ', 4);
+            var lines = content.Trim().Split('\n', 2);
+            var parts = lines[0].Split(' ', 4);
             var (until, duration) = (new Instant(ParseTicks(parts[1])), TimeSpan.FromTicks(ParseTicks(parts[2])));
+            if (lines is [_, ['/', .., '/'] owner] && owner != cluster)
+            {
+                return null;
+            }
+
             var end = parts[0] == ReadBootId() ? until : now + duration;
             return end <= now + MaxDuration && PrintableText.IsName(parts[3])
                 ? new FailsafePromise(new NodeName(parts[3]), now, end)
@@ -89,7 +98,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
                 _file.Write(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{ReadBootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n"
+                        $"{ReadBootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n{cluster}\n"
                     )
                 );
             }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Persistence;
@@ -34,6 +35,23 @@ public sealed class NodeRecordFileTests
         Assert.All(typeof(NodeRecord).GetProperties(), property =>
             Assert.NotEqual(property.GetValue(new NodeRecord()), property.GetValue(Record))
         );
+
+    [Fact]
+    public async Task AppliesOnlyToItsCluster_UnlessFileNamesNone()
+    {
+        await using var a = await TestServer.OpenAsync();
+        using var file = await OpenAsync(a);
+        TestServer.AssertSucceeded(await file.SaveAsync(Record, TestServer.Cancellation));
+        using var other = await OpenAsync(a, "/other/demo/");
+        Assert.Null(other.Read());
+
+        var path = $"{a.Options.DataDirectory}.haagent-record";
+        var json = JsonNode.Parse(await File.ReadAllTextAsync(path, TestServer.Cancellation))!.AsObject();
+        json.Remove("cluster");
+        await File.WriteAllTextAsync(path, json.ToJsonString(), TestServer.Cancellation);
+        using var unnamed = await OpenAsync(a, "/other/demo/");
+        Assert.Equal(Record.HighestPosition, unnamed.Read()?.HighestPosition);
+    }
 
     [Fact]
     public async Task KeepsLastRecord_WhenDataDirectoryIsRemoved()
@@ -124,6 +142,6 @@ public sealed class NodeRecordFileTests
 
     private static string GetPath(TestServer server) => server.Options.DataDirectory + ".haagent-record";
 
-    private static Task<NodeRecordFile> OpenAsync(TestServer server) =>
-        NodeRecordFile.OpenAsync(server.Options, TestServer.Clock, server.Log);
+    private static Task<NodeRecordFile> OpenAsync(TestServer server, string cluster = "/service/demo/") =>
+        NodeRecordFile.OpenAsync(server.Options, cluster, TestServer.Clock, server.Log);
 }

@@ -29,6 +29,20 @@ public class PromiseFileTests
     }
 
     [Fact]
+    public async Task AppliesOnlyToItsCluster_UnlessFileNamesNone()
+    {
+        await using var a = await TestServer.OpenAsync();
+        var given = CreatePromise(Ttl);
+        await OpenFile(a).SaveAsync(given, TestServer.Cancellation);
+        Assert.Null(OpenFile(a, "/service/other/").Read());
+
+        var path = $"{a.Options.DataDirectory}.haagent-promise";
+        var lines = await File.ReadAllLinesAsync(path, TestServer.Cancellation);
+        await File.WriteAllLinesAsync(path, lines[..1], TestServer.Cancellation);
+        Assert.Equal(given.Until, OpenFile(a, "/service/other/").Read()?.Until);
+    }
+
+    [Fact]
     public async Task IsNeverShortenedAndIsDeletedAfterExpiry()
     {
         await using var a = await TestServer.OpenAsync();
@@ -80,5 +94,5 @@ public class PromiseFileTests
         Assert.InRange(OpenFile(a).Read()!.Until - Now, Ttl, TimeSpan.FromMinutes(1));
     }
 
-    private static PromiseFile OpenFile(TestServer server) => new(server.Options, TestServer.Clock);
+    private static PromiseFile OpenFile(TestServer server, string cluster = "/service/demo/") => new(server.Options, cluster, TestServer.Clock);
 }
