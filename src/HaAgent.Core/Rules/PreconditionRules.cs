@@ -296,10 +296,9 @@ internal static class PreconditionRules
             return view.HasLeaderKey() || IsFirstContactWithDcs(view);
         }
 
-        // An operator cannot end a pause while the initialize key is missing, so a node that has already been a member
-        // of the cluster restores that key.
-        var isKeyLost = view.State.Dcs.HasJoined && view.Cluster?.Initialize is null;
-        return isKeyLost && (view.HoldsLock() || view.IsLeaderlessForTtl());
+        // An operator cannot end a pause while the initialize key is missing, so any member restores that key. That
+        // includes a restarted agent, which knows of the pause only from the configuration in its data directory.
+        return view.Cluster?.Initialize is null && (view.HoldsLock() || view.IsLeaderlessForTtl());
     }
 
     /// <summary>Returns whether this agent has seen no sign of the cluster in the DCS.</summary>

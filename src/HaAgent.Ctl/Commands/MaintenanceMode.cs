@@ -24,6 +24,9 @@ internal static class MaintenanceMode
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Three times the default <c>ttl</c>. The actual value is unknown without <c>/config</c>.</summary>
+    private static readonly TimeSpan ConfigRestoreTimeout = TimeSpan.FromSeconds(90);
+
     public static async Task SetAsync(
         CtlContext context,
         ParsedArguments args,
@@ -33,7 +36,7 @@ internal static class MaintenanceMode
     {
         var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
         await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await ReadWithConfigAsync(context, dcs, cancellationToken);
         if (ClusterConfig.From(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
@@ -57,6 +60,28 @@ internal static class MaintenanceMode
         {
             ReportSuccess(context, pause);
         }
+    }
+
+    /// <summary>Reads the cluster. If the DCS has lost a pause, waits until the members have restored it.</summary>
+    private static async Task<ClusterState> ReadWithConfigAsync(CtlContext context, ClusterDcs dcs, CancellationToken cancellationToken)
+    {
+        for (var waited = TimeSpan.Zero; waited < ConfigRestoreTimeout; waited += PollInterval)
+        {
+            var cluster = await dcs.ReadAsync(cancellationToken);
+            if (cluster.Config is not null || !cluster.Members.Any(member => member.Pause))
+            {
+                return cluster;
+            }
+
+            if (waited == TimeSpan.Zero)
+            {
+                context.Log.Warning("The DCS has lost the configuration. Waiting about one ttl for the paused members to restore it");
+            }
+
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+
+        throw new CtlException("The paused members have not restored the configuration yet. See their logs, and try again.");
     }
 
     /// <summary>
