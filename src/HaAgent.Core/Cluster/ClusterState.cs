@@ -29,6 +29,12 @@ public sealed record ClusterState
     public LeaderKey? Leader { get; init; }
 
     /// <summary>
+    /// The version of the leader key if it is orphaned; otherwise null. No agent writes such a key, and it may never
+    /// expire: it has no lease, no valid name, or the lease of another member than the one that it names.
+    /// </summary>
+    public DcsVersion? OrphanedLeaderVersion { get; init; }
+
+    /// <summary>
     /// Why the last leader key disappeared. Null while there is a leader, if the backend has not seen one, and in the
     /// result of a read that bypasses the cache.
     /// </summary>

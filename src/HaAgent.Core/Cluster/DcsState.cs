@@ -33,6 +33,9 @@ public sealed record DcsState
     /// <summary>The last snapshot; null before the first one.</summary>
     public ClusterState? Last { get; private init; }
 
+    /// <summary>Since when the leader key has been orphaned and unchanged; null if it is not orphaned.</summary>
+    public Instant? LeaderOrphanedSince { get; private init; }
+
     /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
     public DcsRollback? Rollback { get; private init; }
 
@@ -62,6 +65,17 @@ public sealed record DcsState
             Rollback = rollback,
             HasRolledBack = HasRolledBack || rollback is not null,
         };
+
+    /// <summary>Records when keys have changed. Call it before <see cref="WithSnapshot"/>.</summary>
+    internal DcsState WithChangeTimes(ClusterState cluster, Instant at)
+    {
+        var isSameOrphan = cluster.OrphanedLeaderVersion == Last?.OrphanedLeaderVersion;
+        var orphanedSince = isSameOrphan ? LeaderOrphanedSince : at;
+        return this with
+        {
+            LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
+        };
+    }
 
     internal DcsState WithJoined() => this with { HasJoined = true };
 

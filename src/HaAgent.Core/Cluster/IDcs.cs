@@ -144,6 +144,9 @@ public enum DcsRecord
     Timelines,
     VoluntaryFailover,
     PoolerPause,
+
+    /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
+    Leader,
 }
 
 /// <summary>The kinds of change that <see cref="IDcs.Changed"/> reports.</summary>

@@ -4,7 +4,7 @@ namespace HaAgent.Core.Cluster;
 /// <param name="Key">The key without the cluster's prefix, for example <c>members/a</c>. Safe to print.</param>
 /// <param name="Problem">What is wrong, for example <c>quorum is not a number from 0 to 1</c>. Safe to print.</param>
 /// <param name="ValueHash">A hash of the value, to detect a change. Comparable only within one process.</param>
-/// <param name="Record">The kind of key; null for the leader key, the member keys and <c>optime/leader</c>.</param>
+/// <param name="Record">The kind of key; null for the member keys and <c>optime/leader</c>.</param>
 /// <remarks>
 /// docs/adr/0032-unreadable-records.md lists the safe value that the agent assumes for each unreadable key.
 /// </remarks>

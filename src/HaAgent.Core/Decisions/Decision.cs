@@ -106,6 +106,9 @@ public abstract record Decision
     /// <summary>Delete the <c>initialize</c> key of a failed bootstrap, so that another node can try.</summary>
     public sealed record DeleteInitializeKey(Reason Reason) : Decision(Reason);
 
+    /// <summary>Delete an orphaned leader key if it still has the given version.</summary>
+    public sealed record DeleteLeaderKey(DcsVersion Version, Reason Reason) : Decision(Reason);
+
     /// <summary>Write this node's copy of the dynamic configuration to <c>/config</c>.</summary>
     /// <param name="Version">The expected version of the key. The write fails if the key has changed.</param>
     public sealed record WriteConfig(DcsVersion Version, Reason Reason) : Decision(Reason);

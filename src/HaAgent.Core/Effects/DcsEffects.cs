@@ -139,6 +139,9 @@ internal sealed class DcsEffects(
             )
         );
 
+    public void DeleteLeader(NodeView view, DcsVersion expected) =>
+        StartWrite("leader", () => dcs.DeleteAsync(DcsRecord.Leader, expected, GetDeadline(view), CancellationToken.None));
+
     public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
         StartWrite("config", () =>
             dcs.WriteAsync(DcsRecord.Config, json, write.Version, GetDeadline(view), CancellationToken.None)

@@ -101,6 +101,9 @@ internal sealed class DecisionExecutor(
             case Decision.DeleteInitializeKey:
                 dcs.DeleteInitialize(view);
                 break;
+            case Decision.DeleteLeaderKey delete:
+                dcs.DeleteLeader(view, delete.Version);
+                break;
             case Decision.WriteConfig write:
                 dcs.WriteConfig(view, write, settings.DynamicJson);
                 break;

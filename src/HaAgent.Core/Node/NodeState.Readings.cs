@@ -26,6 +26,7 @@ public sealed partial record NodeState
             .TrackWalProgress(view);
         state = state.TrackWriteHealth(view);
         state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
+        state = state.TrackDcsChanges(view);
         state = state.TrackDcsRollback(view with { State = state });
         state = state.TrackLockOrigin(view with { State = state });
         state = state.DiscardObsoleteEvidence(view);
@@ -44,6 +45,9 @@ public sealed partial record NodeState
         state = state.RevokeLostAuthority(view with { State = state });
         return state.TrackPromotion(view with { State = state });
     }
+
+    private NodeState TrackDcsChanges(NodeView view) =>
+        view.Cluster is { } cluster ? this with { Dcs = Dcs.WithChangeTimes(cluster, view.At) } : this;
 
     private NodeState TrackWriteHealth(NodeView view)
     {

@@ -109,6 +109,7 @@ public enum ReasonId
     RunningAsReplicaWithoutInitialize,
     WritingSystemId,
     RestoringConfig,
+    LeaderKeyOrphaned,
 
     // Bootstrap and replica creation
     AcquiringInitializeKey,

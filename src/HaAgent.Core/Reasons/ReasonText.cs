@@ -113,6 +113,7 @@ public static class ReasonText
                 "No initialize key in DCS and PostgreSQL is running as replica, aborting start. Start the agent on the node running as primary first",
             (ReasonId.WritingSystemId, var facts) => $"recording system identifier {facts.Text}",
             (ReasonId.RestoringConfig, _) => "restoring the dynamic configuration because it is missing from the DCS",
+            (ReasonId.LeaderKeyOrphaned, _) => "deleting the leader key because no member has held it for one ttl",
             _ => null,
         };
 

@@ -66,13 +66,11 @@ internal static class PreconditionRules
         new("G65", "Write the system identifier to the DCS if it is missing there.", WriteMissingSystemId),
         new(
             "G70",
-            "Write the last known dynamic configuration to the DCS if it is missing there.",
-            RestoreMissingConfig
+            "Restore a dynamic configuration that the DCS has lost, and clear a request that a rollback brought back.",
+            RepairKeys
         ),
         new(
-            "G75",
-            "Replace the configuration and clear the failover request that a rollback of the DCS brought back.",
-            RepairAfterRollback
+            "G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey
         ),
     ];
 
@@ -251,6 +249,8 @@ internal static class PreconditionRules
         return new WriteInitializeKey(systemId, KeyExists: view.Cluster?.Initialize is not null, reason);
     }
 
+    private static Decision? RepairKeys(NodeView view) => RestoreMissingConfig(view) ?? RepairAfterRollback(view);
+
     private static Decision? RestoreMissingConfig(NodeView view)
     {
         if (view.Cluster is not { } cluster || (cluster.Config is { } config && !config.HasLostSettings(view.Settings)))
@@ -287,6 +287,18 @@ internal static class PreconditionRules
         return isActiveLeader && view.HasRolledBackRequest()
             ? SwitchoverRules.ClearRequest(view, ReasonId.RequestFromRollback)
             : null;
+    }
+
+    private static Decision? DeleteOrphanedLeaderKey(NodeView view)
+    {
+        if (view.Cluster?.OrphanedLeaderVersion is not { } version || view.State.Dcs.LeaderOrphanedSince is not { } since)
+        {
+            return null;
+        }
+
+        // The key may have replaced that of a primary, which can rely on its last renewal for one ttl. A later renewal
+        // would have changed the key's version.
+        return view.At >= since + view.Settings.Ttl ? new DeleteLeaderKey(version, ReasonId.LeaderKeyOrphaned) : null;
     }
 
     private static bool MayWriteSystemId(NodeView view)

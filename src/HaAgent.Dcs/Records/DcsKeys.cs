@@ -77,6 +77,7 @@ public sealed class DcsKeys
             DcsRecord.Timelines => Timelines,
             DcsRecord.VoluntaryFailover => VoluntaryFailover,
             DcsRecord.PoolerPause => PoolerPause,
+            DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

@@ -159,6 +159,7 @@ internal static class DecisionCatalog
             PrePromoteFailed,
             RequestOverdue
         ),
+        .. Kinds<Decision.DeleteLeaderKey>(LeaderKeyOrphaned),
         .. Kinds<Decision.DeleteInitializeKey>(BootstrapAbandoned, BootstrapFailed),
         .. Kinds<Decision.Exit>(SystemIdMismatch, BootstrapFailed, ShutdownInPause, RunningAsReplicaWithoutInitialize),
         .. Kinds<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),

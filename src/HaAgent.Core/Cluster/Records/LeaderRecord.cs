@@ -30,4 +30,12 @@ public static class LeaderRecord
 
         return new(name, key.Version, key.Lease, key.FirstVersion);
     }
+
+    /// <summary>Returns whether the key is orphaned; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
+    public static bool IsOrphaned(RecordValue key, IEnumerable<Member> members)
+    {
+        var hasName = key.Value.Length > 0 && PrintableText.IsName(key.Value);
+        var hasForeignLease = members.Any(member => member.LeaseId == key.Lease && member.Name.Value != key.Value);
+        return key.Lease.IsNone || !hasName || hasForeignLease;
+    }
 }
