@@ -36,6 +36,12 @@ public sealed record DcsState
     /// <summary>Since when the leader key has been orphaned and unchanged; null if it is not orphaned.</summary>
     public Instant? LeaderOrphanedSince { get; private init; }
 
+    /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
+    public Instant? LeaderChangedAt { get; private init; }
+
+    /// <summary>When this node last saw <c>/failover</c> change; null if it has not.</summary>
+    public Instant? RequestChangedAt { get; private init; }
+
     /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
     public DcsRollback? Rollback { get; private init; }
 
@@ -71,9 +77,13 @@ public sealed record DcsState
     {
         var isSameOrphan = cluster.OrphanedLeaderVersion == Last?.OrphanedLeaderVersion;
         var orphanedSince = isSameOrphan ? LeaderOrphanedSince : at;
+        var previous = Last ?? cluster;
+        var hasNewLeader = cluster.Leader is not null && cluster.LeaderName != previous.LeaderName;
         return this with
         {
             LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
+            LeaderChangedAt = hasNewLeader ? at : LeaderChangedAt,
+            RequestChangedAt = cluster.Failover == previous.Failover ? RequestChangedAt : at,
         };
     }
 

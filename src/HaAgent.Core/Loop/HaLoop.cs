@@ -315,6 +315,11 @@ public sealed class HaLoop : IDisposable
             next = Instant.Min(next, Now + delay);
         }
 
+        if (_cycle.LastView?.Requests.Any(request => !request.IsAdmitted) == true)
+        {
+            next = Instant.Min(next, Now + Candidates.RecheckInterval);
+        }
+
         // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
         next = Instant.Max(next, Now + MinimumSleep);
         _plannedWakeUp = next;

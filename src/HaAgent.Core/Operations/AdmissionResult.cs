@@ -20,6 +20,6 @@ internal abstract record AdmissionResult
     /// <summary>The running job must be canceled first.</summary>
     public sealed record CancelJobFirst : AdmissionResult;
 
-    /// <summary>A job is being canceled. The request is checked again after that job has ended.</summary>
+    /// <summary>A job is being canceled, or the leader has just changed. The request is checked again soon.</summary>
     public sealed record Deferred : AdmissionResult;
 }

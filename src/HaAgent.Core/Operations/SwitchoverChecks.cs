@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
@@ -21,6 +22,11 @@ internal static class SwitchoverChecks
 
     public static AdmissionResult Evaluate(NodeView view, RequestView request)
     {
+        if (IsLeaderChangeEnding(view) && view.At < request.ReceivedAt + Candidates.ReconnectTimeout)
+        {
+            return new AdmissionResult.Deferred();
+        }
+
         // Reject a new request while another one is in progress. The new one would change the other's candidate.
         if (GetActionInProgress(view) is { } action)
         {
@@ -55,6 +61,25 @@ internal static class SwitchoverChecks
                 nameof(request)
             ),
         };
+    }
+
+    /// <summary>
+    /// Returns whether this node is acquiring the lock, or a new leader has yet to clear the request that it fulfilled.
+    /// </summary>
+    private static bool IsLeaderChangeEnding(NodeView view)
+    {
+        if (view.State.Leadership.PendingDcsRequest == DcsRequest.Acquiring)
+        {
+            return true;
+        }
+
+        if (view.GetFailoverRequest() is not { } last || view.Job is { Spec: JobSpec.PrePromote })
+        {
+            return false;
+        }
+
+        var isFulfilled = last.IsSwitchover ? last.Leader != view.LeaderName() : last.Candidate == view.LeaderName();
+        return isFulfilled && Candidates.MayBeReconnecting(view);
     }
 
     private static string? GetActionInProgress(NodeView view)
@@ -107,12 +132,18 @@ internal static class SwitchoverChecks
             );
         }
 
-        if (FindMemberProblem(view, cluster, action, leader, candidate) is { } message)
+        if (!leader.IsNone && cluster.LeaderName != leader)
         {
-            return new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message);
+            return new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, "leader name does not match");
         }
 
         var candidates = GetEligibleMembers(cluster, candidate);
+        var mayBecomeReady = !candidates.IsEmpty && Candidates.MayBeReconnecting(view);
+        if (FindMemberProblem(view, cluster, action, candidate) is { } message)
+        {
+            return mayBecomeReady ? new AdmissionResult.Deferred() : new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message);
+        }
+
         var peers = candidates.RemoveAll(peer => peer.Name == view.Self);
         if (!Candidates.AreFresh(view, peers, request.ReceivedAt))
         {
@@ -122,9 +153,18 @@ internal static class SwitchoverChecks
         // This node may be a candidate itself. In that case, its health is checked locally instead of by a poll.
         var isSelfCandidate = candidates.Length > peers.Length;
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
-        return
-            (isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name)))
-            ? EvaluateSlots(view, request, candidates)
+        if ((isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name))))
+        {
+            return EvaluateSlots(view, request, candidates);
+        }
+
+        if (mayBecomeReady && Candidates.IsRecheckDue(view, peers))
+        {
+            return new AdmissionResult.PollFirst(peers);
+        }
+
+        return mayBecomeReady
+            ? new AdmissionResult.Deferred()
             : new AdmissionResult.Rejected(
                 RequestOutcome.PreconditionFailed,
                 $"{action} is not possible: no good candidates have been found"
@@ -132,23 +172,17 @@ internal static class SwitchoverChecks
     }
 
     /// <summary>
-    /// Checks the leader and the candidate of the request against the DCS. If the request names no candidate, checks
-    /// that the cluster has a member that could be one.
+    /// Checks the candidate of the request against the DCS. If the request names no candidate, checks that the cluster
+    /// has a member that could be one.
     /// </summary>
     /// <returns>The error message, or null if there is no problem.</returns>
     private static string? FindMemberProblem(
         NodeView view,
         ClusterState cluster,
         string action,
-        NodeName leader,
         NodeName candidate
     )
     {
-        if (!leader.IsNone && cluster.LeaderName != leader)
-        {
-            return "leader name does not match";
-        }
-
         // With synchronous_mode on, only a synchronous standby is certain to have every commit. A manual failover may
         // go to any member.
         if (

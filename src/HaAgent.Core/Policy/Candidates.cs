@@ -22,6 +22,15 @@ internal static class Candidates
     public static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
+    /// How long replicas may need to connect to a new or restarted primary: twice the default
+    /// <c>wal_retrieve_retry_interval</c>.
+    /// </summary>
+    public static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often a switchover checks again for a candidate that is not ready yet.</summary>
+    public static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
     /// How long an election waits for the previous leader's response. This is shorter than <see cref="PollTimeout"/>,
     /// because that leader has probably failed.
     /// </summary>
@@ -140,6 +149,18 @@ internal static class Candidates
                 since
             );
     }
+
+    /// <summary>
+    /// Returns whether the leader is so new that the other members may still be restarting, connecting to it, or
+    /// waiting to be added to <c>/sync</c>.
+    /// </summary>
+    public static bool MayBeReconnecting(NodeView view) =>
+        !view.IsLeaderless()
+        && (view.At < view.State.Dcs.LeaderChangedAt + ReconnectTimeout || view.At < view.State.Server.PromotedAt + ReconnectTimeout);
+
+    /// <summary>Returns whether no poll is in progress, and a member's result is older than the interval.</summary>
+    public static bool IsRecheckDue(NodeView view, ImmutableArray<PeerAddress> peers) =>
+        view.State.Peers.PollingSince is null && !AreFresh(view, peers, since: view.At - RecheckInterval);
 
     /// <summary>Returns the next time at which to check on the poll in progress.</summary>
     public static Instant GetNextCheckTime(NodeView view)

@@ -302,6 +302,9 @@ internal static class SyncPolicy
     {
         var progress = view.State.Replication;
         var senders = sql.WalSenders.RemoveAll(sender => IsExcluded(view, sender.ApplicationName));
+
+        // A new leader chooses its standbys as they connect. That must not displace an accepted switchover candidate.
+        var request = Candidates.MayBeReconnecting(view) ? view.GetFailoverRequest() : null;
         return SyncCandidates.SelectStandbys(
             sql with
             {
@@ -310,7 +313,8 @@ internal static class SyncPolicy
             cluster,
             GetSettings(view),
             view.Self,
-            progress.HasStalled
+            progress.HasStalled,
+            preferred: request is { IsSwitchover: true } ? request.Candidate : default
         );
     }
 

@@ -20,16 +20,19 @@ internal static class SyncCandidates
     /// most <c>synchronous_node_count</c> names are returned.
     /// </summary>
     /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
+    /// <param name="preferred">A member that ranks first if it is healthy.</param>
     public static ImmutableArray<string> SelectStandbys(
         SqlReading.Answered sql,
         ClusterState cluster,
         SyncSettings settings,
         NodeName self,
-        Func<string, bool> hasStalled
+        Func<string, bool> hasStalled,
+        NodeName preferred = default
     )
     {
         var eligible = ExcludeLaggingStandbys(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
-            .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
+            .OrderByDescending(candidate => candidate.Member.Name == preferred)
+            .ThenByDescending(candidate => candidate.Member.Tags.SyncPriority)
             // Prefer the standbys that are already synchronous.
             .ThenByDescending(candidate => candidate.Sender.SyncState)
             .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)

@@ -23,7 +23,9 @@ internal static class RequestRules
 
     private static Decision? HandleNextRequest(NodeView view)
     {
-        if (view.Requests.FirstOrDefault(request => !request.IsAdmitted) is not { } next)
+        // The primary's write authority depends on a failsafe request, so it must not wait behind a deferred one.
+        var waiting = view.Requests.Where(request => !request.IsAdmitted);
+        if (waiting.MinBy(request => request.Request is not OperatorRequest.Failsafe) is not { } next)
         {
             return null;
         }

@@ -20,12 +20,9 @@ namespace HaAgent.Core.Rules;
 internal static class SwitchoverRules
 {
     /// <summary>
-    /// How long to wait for replicas to reconnect after the primary starts: twice the default
-    /// <c>wal_retrieve_retry_interval</c>.
+    /// How long a request is kept while no candidate can take over. One failed poll or a burst of WAL must not end it.
     /// </summary>
-    private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan StreamingPollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CandidateTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The checks that apply to both a primary and a standby leader.</summary>
     public static readonly ImmutableArray<Rule> RequestChecks =
@@ -38,7 +35,7 @@ internal static class SwitchoverRules
         Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartWhenDue),
         new("P40", "Wait until a scheduled switchover is due.", WaitForSchedule),
         new("P65", "Poll the candidates of a switchover or failover request.", PollCandidates),
-        new("P70", "Clear the request if no candidate can take over.", ClearIfNoCandidate),
+        new("P70", "Clear the request if no candidate becomes able to take over within a few seconds.", ClearIfNoCandidate),
     ];
 
     public static readonly ImmutableArray<Rule> ForPrimary =
@@ -125,7 +122,16 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return ClearRequest(view, ReasonId.RequestHasNoHealthyCandidate);
+        var isRequestNew = view.At < view.State.Dcs.RequestChangedAt + CandidateTimeout;
+        if (!isRequestNew && !Candidates.MayBeReconnecting(view))
+        {
+            return ClearRequest(view, ReasonId.RequestHasNoHealthyCandidate);
+        }
+
+        var candidates = GetCandidates(view, request);
+        return Candidates.IsRecheckDue(view, candidates)
+            ? new PollPeers(candidates, Candidates.PollTimeout, ReasonId.SwitchoverPollingCandidates)
+            : new Wait(ReasonId.SwitchoverPollingCandidates, view.At + Candidates.RecheckInterval);
     }
 
     private static Decision? ClearIfSlotsWouldBeLost(NodeView view)
@@ -182,7 +188,7 @@ internal static class SwitchoverRules
         }
 
         // Polling the peers also probes the local server again, which refreshes the list of WAL senders.
-        var nextPollAt = sql.QueriedAt + StreamingPollInterval;
+        var nextPollAt = sql.QueriedAt + Candidates.RecheckInterval;
         return view.At >= nextPollAt
             ? new PollPeers(GetCandidates(view, request), Candidates.PollTimeout, ReasonId.SwitchoverAwaitsStreaming)
             : new Wait(ReasonId.SwitchoverAwaitsStreaming, nextPollAt);
@@ -280,7 +286,7 @@ internal static class SwitchoverRules
 
     private static bool AreCandidatesReconnecting(NodeView view, SqlReading.Answered sql, FailoverRequest request) =>
         view.Postgres.Process is ServerProcess.Running { Since: var startedAt }
-        && view.At < startedAt + ReconnectTimeout
+        && view.At < startedAt + Candidates.ReconnectTimeout
         && !GetCandidates(view, request).Any(candidate => IsStreaming(sql, candidate.Name));
 
     private static bool IsStreaming(SqlReading.Answered sql, NodeName candidate) =>
