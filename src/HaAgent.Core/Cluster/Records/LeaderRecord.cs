@@ -35,7 +35,8 @@ public static class LeaderRecord
     public static bool IsOrphaned(RecordValue key, IEnumerable<Member> members)
     {
         var hasName = key.Value.Length > 0 && PrintableText.IsName(key.Value);
-        var hasForeignLease = members.Any(member => member.LeaseId == key.Lease && member.Name.Value != key.Value);
+        var owners = members.Where(member => member.LeaseId == key.Lease).Select(member => member.Name.Value).ToList();
+        var hasForeignLease = owners.Count > 0 && !owners.Contains(key.Value);
         return key.Lease.IsNone || !hasName || hasForeignLease;
     }
 }

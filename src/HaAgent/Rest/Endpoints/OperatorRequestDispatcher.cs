@@ -10,13 +10,16 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
     /// <summary>How long to wait for the HA loop to accept or reject a request.</summary>
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>After a leader change, the HA loop waits up to 10 s for a candidate to become ready.</summary>
+    private static readonly TimeSpan LeaderChangeAcceptTimeout = TimeSpan.FromSeconds(15);
+
     /// <summary>Queues a request without waiting for the result.</summary>
     /// <returns>False if the queue is full.</returns>
     public bool TryPost(OperatorRequest request) => requestQueue.TryEnqueue(request) is not null;
 
     /// <summary>
     /// Queues a request and returns its result as an HTTP response. Returns 503 if the queue is full, or if the HA loop
-    /// does not evaluate the request within <see cref="AcceptTimeout"/>.
+    /// does not evaluate the request in time.
     /// </summary>
     /// <param name="timeout">
     /// How long to wait for an accepted request to finish, and the text of the 503 response if the request takes
@@ -33,16 +36,18 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return QueueFullResponse();
         }
 
-        // If the HA loop has not evaluated the request within AcceptTimeout, withdraw the request. Otherwise both the
+        var acceptTimeout = request is OperatorRequest.Switchover or OperatorRequest.Failover ? LeaderChangeAcceptTimeout : AcceptTimeout;
+
+        // If the HA loop has not evaluated the request within that time, withdraw the request. Otherwise both the
         // request and the client's retry could run, and a second reinitialize would delete the new base backup.
         if (
-            await WaitWithTimeoutAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null
+            await WaitWithTimeoutAsync(pending.Evaluated, acceptTimeout, cancellationToken) is null
             && pending.Withdraw()
         )
         {
             return HttpReply.Text(
                 503,
-                "The HA loop is busy and has not evaluated the request within 5 seconds. Nothing was done. Try again"
+                $"The HA loop is busy and has not evaluated the request within {acceptTimeout.Seconds} seconds. Nothing was done. Try again"
             );
         }
 
