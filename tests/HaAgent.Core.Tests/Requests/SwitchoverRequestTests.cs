@@ -87,6 +87,25 @@ public class SwitchoverRequestTests
                 .Text
         );
 
+    [Theory]
+    [InlineData(9, false)]
+    [InlineData(10, true)]
+    public void WaitsForSyncKey_OnlyShortlyAfterLeaderChange(int seconds, bool isRejected)
+    {
+        var node = new ObservedNode(Given.Replica().WithLeader("c"))
+            .Observe(given => given.WithLeader("a").WithSyncStandbys(quorum: 0))
+            .Observe(given => given.WithRestRequest(new OperatorRequest.Switchover(new("a"), new("c"))), seconds);
+        Assert.Equal(isRejected, node.Decision is Decision.RejectRequest);
+    }
+
+    [Fact]
+    public void IsDropped_OnlyAfterCandidateWasPolledAgain()
+    {
+        var node = new ObservedNode(Given.Primary()).Observe(given => given.WithFailoverRequest("a", "b").WithUnreachablePeer("b"));
+        Assert.IsType<Decision.PollPeers>(node.Observe(given => given).Decision);
+        Assert.IsType<Decision.ClearFailoverRequest>(node.Observe(given => given.WithUnreachablePeer("b"), seconds: 2).Decision);
+    }
+
     [Fact]
     public void IsRejected_WhenLeaderIsOnlyMember() =>
         Assert.Equal(

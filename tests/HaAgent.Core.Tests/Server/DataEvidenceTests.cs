@@ -131,6 +131,55 @@ public class DataEvidenceTests
         Assert.Null(GetIneligibility(node.WithDcs(c => c with { Sync = c.Sync with { Voters = ["b"] } })));
     }
 
+    [Theory]
+    [InlineData(0u, 1u, 1u, false)]
+    [InlineData(8u, 1u, 1u, true)]
+    [InlineData(0u, 0u, 1u, true)]
+    [InlineData(0u, 1u, 2u, true)]
+    public void CopyIsVerified_OnlyAtFinalLsnOfLastTimeline(uint missing, uint final, uint reserved, bool isUnverified)
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(StartLsn);
+        node.WithDirectory(d => d with { CopyId = "second" });
+        node.WithDcs(c => c with { Leader = null, Status = c.Status with { Optime = new(StartLsn + missing), FinalTimeline = new(final) }, Timelines = c.Timelines with { Highest = new(reserved) } });
+        Assert.Equal(isUnverified, node.Record.IsUnverified);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void CopyOfStoppedServerIsVerified_UnlessServerHasRunSince(bool hasRun)
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).StopAt(StartLsn);
+        node.WithDirectory(d => d with { State = ControlState.ShutDownInRecovery });
+        var stopped = node.View.Postgres;
+        var copy = (DataDirectory.Initialized)stopped.Directory with { CopyId = "second" };
+        node.Observe(given => hasRun ? given.Running(inRecovery: true, StartLsn) : given);
+        node.Observe(given => given.With(view => view with { Postgres = stopped }).WithDirectory(copy));
+        Assert.Equal(hasRun, node.Record.IsUnverified);
+    }
+
+    [Theory]
+    [InlineData("", true, true)]
+    [InlineData("", false, false)]
+    [InlineData(null, true, false)]
+    public void RecordIsDiscarded_OnlyWithoutDataDuringBootstrap(string? initialize, bool isEmpty, bool isDiscarded)
+    {
+        var node = new ObservedNode(Given.Replica()).ReplayTo(StartLsn).StopAt(StartLsn);
+        node.Observe(given => isEmpty ? given.WithDirectory(new DataDirectory.Empty()) : given);
+        node.WithDcs(c => c with { Leader = null, Initialize = initialize });
+        Assert.Equal(isDiscarded, !node.Record.HighestPosition.Lsn.IsKnown);
+    }
+
+    [Theory]
+    [InlineData(0u, null)]
+    [InlineData(80u, ReasonId.DataBehind)]
+    public void RecordedPositionIsDiscarded_OnlyIfPrimaryLacksItToo(uint lag, ReasonId? expected)
+    {
+        var node = new ObservedNode(Given.Replica()).ReplayTo(StartLsn + 80).ReplayTo(StartLsn);
+        node.Probe(sql => sql with { ReplicationState = ReplicationState.Streaming, LatestEnd = new(StartLsn + lag) });
+        Assert.Equal(expected, GetIneligibility(node));
+    }
+
     [Fact]
     public void RewoundDirectoryIsUnverified()
     {

@@ -140,6 +140,13 @@ internal sealed class SimNode
         Agent?.Process.Kill();
     }
 
+    /// <summary>Shuts the agent down cleanly. It stays down until <see cref="StartAgent"/> is called.</summary>
+    public void StopService()
+    {
+        _isRestartDisabled = true;
+        Agent?.RequestShutdown();
+    }
+
     /// <summary>Cuts the power. All processes die, and data that was not flushed to disk is lost.</summary>
     public void PowerOff()
     {

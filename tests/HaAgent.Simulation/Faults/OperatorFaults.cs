@@ -234,7 +234,7 @@ internal static class OperatorFaults
         context.RecordHit("leader key put manually");
         return new($"{name}, without a lease", context.Random.Seconds(5, 30), () =>
         {
-            // A key without a lease never expires, so the operator must delete it.
+            // The operator does not wait for the members to delete the key.
             context.Exemptions.OnLeaderKeyEdit();
             if (context.Etcd.GetLeaderLeaseId(SimCluster.Prefix) == 0)
             {

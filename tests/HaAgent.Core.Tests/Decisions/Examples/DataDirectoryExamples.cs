@@ -215,6 +215,11 @@ internal static class DataDirectoryExamples
             "A stopped node with data finds no cluster in the DCS",
             Given.Stopped().WithoutLeader().WithCluster(c => c with { Initialize = null })
         ),
+        Expect<Decision.DeleteLeaderKey>(
+            ReasonId.LeaderKeyOrphaned,
+            "The leader key has had no lease for one ttl",
+            Given.From(new Fakes.ObservedNode(Given.Replica()).WithDcs(c => c with { OrphanedLeaderVersion = new(10) }).Observe(given => given, seconds: 30).View)
+        ),
         Expect<Decision.WriteConfig>(
             ReasonId.RestoringConfig,
             "The leader finds /config missing",
