@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
@@ -148,6 +149,20 @@ internal static class SyncPolicy
             SyncStep.SetCommitQuorum { To: var to } => new SyncChange.SetStandbyNames(FormatStandbyNames(to, index)),
             _ => null,
         };
+    }
+
+    /// <summary>Returns whether <c>/sync</c> lists the standby, and no change is about to remove it.</summary>
+    public static bool WillStaySynchronous(NodeView view, NodeName name)
+    {
+        var state = view.State.Replication;
+        if (view.Sql() is not { } sql || view.Cluster is not { } cluster || state.IsStepInProgress)
+        {
+            return false;
+        }
+
+        var isObserved = !(sql.QueriedAt < state.LastStepEndedAt) && state.OverwrittenVersion != cluster.Sync.Version;
+        var isListed = cluster.Sync.Lists(name) && state.ParsedNames.Names.Any(listed => IsSameName(listed, name.Value));
+        return isObserved && isListed && GetTrustedStandbys(view, sql, cluster).Contains(name.Value);
     }
 
     /// <summary>Returns the name of a synchronous standby that is connected but confirms no WAL, or null.</summary>

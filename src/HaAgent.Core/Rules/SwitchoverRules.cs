@@ -53,7 +53,7 @@ internal static class SwitchoverRules
         ),
         new(
             "P74",
-            "Shortly after a start, wait for a candidate to resume streaming before the switchover.",
+            "After a start or promotion, wait for a candidate to stream and for the synchronous standbys to be chosen.",
             WaitForStreamingCandidate
         ),
         new("P80", "Shut down the primary for the switchover or failover.", StopPrimary),
@@ -181,7 +181,7 @@ internal static class SwitchoverRules
         if (
             GetDueRequest(view) is not { } request
             || view.Sql() is not { } sql
-            || !AreCandidatesReconnecting(view, sql, request)
+            || !(AreCandidatesReconnecting(view, sql, request) || MayCandidatesLeaveSyncKey(view, request))
         )
         {
             return null;
@@ -288,6 +288,20 @@ internal static class SwitchoverRules
         view.Postgres.Process is ServerProcess.Running { Since: var startedAt }
         && view.At < startedAt + Candidates.ReconnectTimeout
         && !GetCandidates(view, request).Any(candidate => IsStreaming(sql, candidate.Name));
+
+    /// <summary>
+    /// Returns whether a new leader is still choosing its synchronous standbys. The handover would fail if the
+    /// candidate were removed from <c>/sync</c> while the primary shuts down.
+    /// </summary>
+    private static bool MayCandidatesLeaveSyncKey(NodeView view, FailoverRequest request)
+    {
+        if (!request.IsSwitchover || !view.Settings.Sync.IsOn || !Candidates.MayBeReconnecting(view))
+        {
+            return false;
+        }
+
+        return !GetCandidates(view, request).Any(candidate => SyncPolicy.WillStaySynchronous(view, candidate.Name));
+    }
 
     private static bool IsStreaming(SqlReading.Answered sql, NodeName candidate) =>
         sql.WalSenders.Any(sender =>
