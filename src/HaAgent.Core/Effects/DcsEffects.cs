@@ -140,7 +140,9 @@ internal sealed class DcsEffects(
         );
 
     public void DeleteLeader(NodeView view, DcsVersion expected) =>
-        StartWrite("leader", () => dcs.DeleteAsync(DcsRecord.Leader, expected, GetDeadline(view), CancellationToken.None));
+        StartWrite("leader", () =>
+            dcs.DeleteAsync(DcsRecord.Leader, expected, GetDeadline(view), CancellationToken.None)
+        );
 
     public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
         StartWrite("config", () =>

@@ -114,7 +114,8 @@ public sealed partial record NodeState
     private NodeState DiscardObsoleteEvidence(NodeView view)
     {
         // A cluster that is bootstrapped from a backup has the system identifier of the old one, but not its history.
-        var isBootstrapRunning = Operation is { CreatesCluster: true } || view.Cluster is { Initialize: "", Leader: null };
+        var isBootstrapRunning =
+            Operation is { CreatesCluster: true } || view.Cluster is { Initialize: "", Leader: null };
         if (isBootstrapRunning && view.Postgres.Directory is DataDirectory.Empty)
         {
             return this with { Data = new() };
@@ -243,7 +244,9 @@ public sealed partial record NodeState
             }
         );
         var followsRemotePrimary = view.Settings.Standby is not null && IsStreamingWithoutDivergence(view);
-        return (isCaughtUp || followsRemotePrimary) && IsRecordAheadOfUpstream(view, data) ? data.WithoutPosition() : data;
+        return (isCaughtUp || followsRemotePrimary) && IsRecordAheadOfUpstream(view, data)
+            ? data.WithoutPosition()
+            : data;
     }
 
     /// <summary>
@@ -258,7 +261,8 @@ public sealed partial record NodeState
         }
 
         var hasAllUpstreamWal = sql.LatestEnd.IsKnown && sql.Position >= sql.LatestEnd;
-        return data.Record.HighestPosition.Timeline > sql.Timeline || (data.WalEndIfBehind is not null && hasAllUpstreamWal);
+        return data.Record.HighestPosition.Timeline > sql.Timeline
+            || (data.WalEndIfBehind is not null && hasAllUpstreamWal);
     }
 
     private static Upstream? GetLastUpstream(NodeView view, NodeRecord record)

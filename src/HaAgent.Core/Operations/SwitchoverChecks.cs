@@ -141,7 +141,9 @@ internal static class SwitchoverChecks
         var mayBecomeReady = !candidates.IsEmpty && Candidates.MayBeReconnecting(view);
         if (FindMemberProblem(view, cluster, action, candidate) is { } message)
         {
-            return mayBecomeReady ? new AdmissionResult.Deferred() : new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message);
+            return mayBecomeReady
+                ? new AdmissionResult.Deferred()
+                : new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message);
         }
 
         var peers = candidates.RemoveAll(peer => peer.Name == view.Self);
@@ -176,12 +178,7 @@ internal static class SwitchoverChecks
     /// has a member that could be one.
     /// </summary>
     /// <returns>The error message, or null if there is no problem.</returns>
-    private static string? FindMemberProblem(
-        NodeView view,
-        ClusterState cluster,
-        string action,
-        NodeName candidate
-    )
+    private static string? FindMemberProblem(NodeView view, ClusterState cluster, string action, NodeName candidate)
     {
         // With synchronous_mode on, only a synchronous standby is certain to have every commit. A manual failover may
         // go to any member.

@@ -156,7 +156,10 @@ internal static class Candidates
     /// </summary>
     public static bool MayBeReconnecting(NodeView view) =>
         !view.IsLeaderless()
-        && (view.At < view.State.Dcs.LeaderChangedAt + ReconnectTimeout || view.At < view.State.Server.PromotedAt + ReconnectTimeout);
+        && (
+            view.At < view.State.Dcs.LeaderChangedAt + ReconnectTimeout
+            || view.At < view.State.Server.PromotedAt + ReconnectTimeout
+        );
 
     /// <summary>Returns whether no poll is in progress, and a member's result is older than the interval.</summary>
     public static bool IsRecheckDue(NodeView view, ImmutableArray<PeerAddress> peers) =>

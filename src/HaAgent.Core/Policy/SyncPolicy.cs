@@ -161,7 +161,8 @@ internal static class SyncPolicy
         }
 
         var isObserved = !(sql.QueriedAt < state.LastStepEndedAt) && state.OverwrittenVersion != cluster.Sync.Version;
-        var isListed = cluster.Sync.Lists(name) && state.ParsedNames.Names.Any(listed => IsSameName(listed, name.Value));
+        var isListed =
+            cluster.Sync.Lists(name) && state.ParsedNames.Names.Any(listed => IsSameName(listed, name.Value));
         return isObserved && isListed && GetTrustedStandbys(view, sql, cluster).Contains(name.Value);
     }
 

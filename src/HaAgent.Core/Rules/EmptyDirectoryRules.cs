@@ -127,7 +127,9 @@ internal static class EmptyDirectoryRules
     /// <summary>Returns whether all present members, and all under the last leader, report having no data.</summary>
     private static bool AreAllDirectoriesEmpty(NodeView view) =>
         view is { Cluster: { } cluster, State.Dcs.LastWithLeader: { LeaderMember: { } leader } last }
-        && last.Members.Concat(cluster.Members).Append(leader).All(member => cluster.FindMember(member.Name) is { Role: PostgresRole.Uninitialized });
+        && last.Members.Concat(cluster.Members)
+            .Append(leader)
+            .All(member => cluster.FindMember(member.Name) is { Role: PostgresRole.Uninitialized });
 
     private static bool HasRunningServer(Member member) => member.IsRunning || member.State == PostgresState.Diverged;
 }

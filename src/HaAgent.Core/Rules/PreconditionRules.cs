@@ -69,9 +69,7 @@ internal static class PreconditionRules
             "Restore a dynamic configuration that the DCS has lost, and clear a request that a rollback brought back.",
             RepairKeys
         ),
-        new(
-            "G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey
-        ),
+        new("G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey),
     ];
 
     private static Decision? ExitIfNameInUse(NodeView view)
@@ -291,7 +289,10 @@ internal static class PreconditionRules
 
     private static Decision? DeleteOrphanedLeaderKey(NodeView view)
     {
-        if (view.Cluster?.OrphanedLeaderVersion is not { } version || view.State.Dcs.LeaderOrphanedSince is not { } since)
+        if (
+            view.Cluster?.OrphanedLeaderVersion is not { } version
+            || view.State.Dcs.LeaderOrphanedSince is not { } since
+        )
         {
             return null;
         }

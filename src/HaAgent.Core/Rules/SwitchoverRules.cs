@@ -35,7 +35,11 @@ internal static class SwitchoverRules
         Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartWhenDue),
         new("P40", "Wait until a scheduled switchover is due.", WaitForSchedule),
         new("P65", "Poll the candidates of a switchover or failover request.", PollCandidates),
-        new("P70", "Clear the request if no candidate becomes able to take over within a few seconds.", ClearIfNoCandidate),
+        new(
+            "P70",
+            "Clear the request if no candidate becomes able to take over within a few seconds.",
+            ClearIfNoCandidate
+        ),
     ];
 
     public static readonly ImmutableArray<Rule> ForPrimary =

@@ -108,7 +108,11 @@ public sealed record DataEvidence
             return this;
         }
 
-        return this with { Record = Record with { IsUnverified = false }, VerifiedEnd = end };
+        return this with
+        {
+            Record = Record with { IsUnverified = false },
+            VerifiedEnd = end,
+        };
     }
 
     internal DataEvidence WithoutCleanShutdown() => this with { VerifiedEnd = null };

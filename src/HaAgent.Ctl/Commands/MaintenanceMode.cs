@@ -63,7 +63,11 @@ internal static class MaintenanceMode
     }
 
     /// <summary>Reads the cluster. If the DCS has lost a pause, waits until the members have restored it.</summary>
-    private static async Task<ClusterState> ReadWithConfigAsync(CtlContext context, ClusterDcs dcs, CancellationToken cancellationToken)
+    private static async Task<ClusterState> ReadWithConfigAsync(
+        CtlContext context,
+        ClusterDcs dcs,
+        CancellationToken cancellationToken
+    )
     {
         for (var waited = TimeSpan.Zero; waited < ConfigRestoreTimeout; waited += PollInterval)
         {
@@ -75,13 +79,17 @@ internal static class MaintenanceMode
 
             if (waited == TimeSpan.Zero)
             {
-                context.Log.Warning("The DCS has lost the configuration. Waiting about one ttl for the paused members to restore it");
+                context.Log.Warning(
+                    "The DCS has lost the configuration. Waiting about one ttl for the paused members to restore it"
+                );
             }
 
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
         }
 
-        throw new CtlException("The paused members have not restored the configuration yet. See their logs, and try again.");
+        throw new CtlException(
+            "The paused members have not restored the configuration yet. See their logs, and try again."
+        );
     }
 
     /// <summary>

@@ -72,7 +72,14 @@ public static class ClusterStateParser
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
         };
-        return state with { VanishedLock = VanishedLockDetector.Detect(previous, state), OrphanedLeaderVersion = Find(DcsKeys.Leader) is { } stored && LeaderRecord.IsOrphaned(stored, state.Members) ? stored.Version : null };
+        return state with
+        {
+            VanishedLock = VanishedLockDetector.Detect(previous, state),
+            OrphanedLeaderVersion =
+                Find(DcsKeys.Leader) is { } stored && LeaderRecord.IsOrphaned(stored, state.Members)
+                    ? stored.Version
+                    : null,
+        };
     }
 
     private static RecordValue ToRecordValue(StoredKey key) =>

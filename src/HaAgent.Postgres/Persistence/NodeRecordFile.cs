@@ -45,7 +45,12 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     /// <param name="cluster">
     /// The namespace and scope, as in <c>/service/demo/</c>. The record of another cluster counts as absent.
     /// </param>
-    public static async Task<NodeRecordFile> OpenAsync(PostgresOptions options, string cluster, TimeProvider clock, ILogger log)
+    public static async Task<NodeRecordFile> OpenAsync(
+        PostgresOptions options,
+        string cluster,
+        TimeProvider clock,
+        ILogger log
+    )
     {
         var file = new NodeRecordFile(options, cluster, clock);
         try

@@ -101,9 +101,13 @@ public class SwitchoverRequestTests
     [Fact]
     public void IsDropped_OnlyAfterCandidateWasPolledAgain()
     {
-        var node = new ObservedNode(Given.Primary()).Observe(given => given.WithFailoverRequest("a", "b").WithUnreachablePeer("b"));
+        var node = new ObservedNode(Given.Primary()).Observe(given =>
+            given.WithFailoverRequest("a", "b").WithUnreachablePeer("b")
+        );
         Assert.IsType<Decision.PollPeers>(node.Observe(given => given).Decision);
-        Assert.IsType<Decision.ClearFailoverRequest>(node.Observe(given => given.WithUnreachablePeer("b"), seconds: 2).Decision);
+        Assert.IsType<Decision.ClearFailoverRequest>(
+            node.Observe(given => given.WithUnreachablePeer("b"), seconds: 2).Decision
+        );
     }
 
     [Fact]

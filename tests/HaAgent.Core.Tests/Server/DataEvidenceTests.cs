@@ -140,7 +140,14 @@ public class DataEvidenceTests
     {
         var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(StartLsn);
         node.WithDirectory(d => d with { CopyId = "second" });
-        node.WithDcs(c => c with { Leader = null, Status = c.Status with { Optime = new(StartLsn + missing), FinalTimeline = new(final) }, Timelines = c.Timelines with { Highest = new(reserved) } });
+        node.WithDcs(c =>
+            c with
+            {
+                Leader = null,
+                Status = c.Status with { Optime = new(StartLsn + missing), FinalTimeline = new(final) },
+                Timelines = c.Timelines with { Highest = new(reserved) },
+            }
+        );
         Assert.Equal(isUnverified, node.Record.IsUnverified);
     }
 

@@ -92,7 +92,13 @@ public class OperatorActionTests : DataLossTestBase
     [InlineData("quorum", 3)]
     public async Task SwitchesBack_ImmediatelyAfterSwitchover(string mode, int nodes)
     {
-        var leader = await StartAsync(new() { Nodes = nodes, DcsOverrides = new() { ["synchronous_mode"] = mode } });
+        var leader = await StartAsync(
+            new()
+            {
+                Nodes = nodes,
+                DcsOverrides = new() { ["synchronous_mode"] = mode },
+            }
+        );
         await WaitForSyncStandbysAsync(mode == "off" ? 0 : nodes - 1);
         var candidate = Cluster.Nodes.First(node => node != leader);
         await using var writer = Cluster.StartWriter(WriteInterval);
@@ -126,7 +132,8 @@ public class OperatorActionTests : DataLossTestBase
         StartAgents(Cluster);
 
         await Eventually.HoldsAsync("a member holds the lock again", LongTimeout, async () =>
-            await Cluster.ReadDcsKeyAsync("leader") is { Lease: not null });
+            await Cluster.ReadDcsKeyAsync("leader") is { Lease: not null }
+        );
         await writer.WaitForCommitAsync(LongTimeout);
         Print("write gap", writer.GetLongestInterruption().Duration);
         await AssertNoSplitBrainAsync();
@@ -136,7 +143,14 @@ public class OperatorActionTests : DataLossTestBase
     public async Task ResumesStandbyCluster_WhenDcsWasWipedAndAgentsRestarted()
     {
         var remote = await StartAsync(new() { Nodes = 1 });
-        var west = await PrepareAsync(Pair with { Scope = "west", Names = ["x", "y"], DcsOverrides = StandbyOf(remote) });
+        var west = await PrepareAsync(
+            Pair with
+            {
+                Scope = "west",
+                Names = ["x", "y"],
+                DcsOverrides = StandbyOf(remote),
+            }
+        );
         StartAgents(west);
         await TestCluster.WaitUntilCaughtUpAsync(remote, west.Nodes, RecoveryTimeout);
         await RunCtlAsync(west, "pause", "--wait");
@@ -156,7 +170,14 @@ public class OperatorActionTests : DataLossTestBase
     }
 
     private static JsonObject StandbyOf(TestNode remote) =>
-        new() { ["standby_cluster"] = new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort } };
+        new()
+        {
+            ["standby_cluster"] = new JsonObject
+            {
+                ["host"] = remote.Configuration.Address,
+                ["port"] = remote.Configuration.PostgresPort,
+            },
+        };
 
     private static void StartAgents(TestCluster cluster)
     {
@@ -176,7 +197,8 @@ public class OperatorActionTests : DataLossTestBase
 
     private static Task WaitForStandbyLeaderAsync(params IReadOnlyList<TestNode> nodes) =>
         Eventually.HoldsAsync("there is a standby leader", LongTimeout, async () =>
-            (await Task.WhenAll(nodes.Select(node => node.Rest.CheckHealthAsync("/standby-leader")))).Contains(200));
+            (await Task.WhenAll(nodes.Select(node => node.Rest.CheckHealthAsync("/standby-leader")))).Contains(200)
+        );
 
     private static async Task MeasureAsync(string label, Func<Task> action)
     {
@@ -186,7 +208,9 @@ public class OperatorActionTests : DataLossTestBase
     }
 
     private static void Print(string label, TimeSpan duration) =>
-        TestContext.Current.TestOutputHelper?.WriteLine(FormattableString.Invariant($"{label}: {duration.TotalSeconds:0.0} s"));
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            FormattableString.Invariant($"{label}: {duration.TotalSeconds:0.0} s")
+        );
 
     private async Task SwitchOverAsync()
     {
@@ -217,7 +241,9 @@ public class OperatorActionTests : DataLossTestBase
     /// <summary>Deletes the data directories and the keys, but not the node records.</summary>
     private async Task RemoveClusterAsync(bool isPaused)
     {
-        await Eventually.HoldsAsync("the lock is free", LongTimeout, async () => await Cluster.ReadDcsKeyAsync("leader") is null);
+        await Eventually.HoldsAsync("the lock is free", LongTimeout, async () =>
+            await Cluster.ReadDcsKeyAsync("leader") is null
+        );
         foreach (var node in Cluster.Nodes)
         {
             Directory.Delete(node.DataDirectory, recursive: true);

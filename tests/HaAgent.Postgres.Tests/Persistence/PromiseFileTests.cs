@@ -94,5 +94,6 @@ public class PromiseFileTests
         Assert.InRange(OpenFile(a).Read()!.Until - Now, Ttl, TimeSpan.FromMinutes(1));
     }
 
-    private static PromiseFile OpenFile(TestServer server, string cluster = "/service/demo/") => new(server.Options, cluster, TestServer.Clock);
+    private static PromiseFile OpenFile(TestServer server, string cluster = "/service/demo/") =>
+        new(server.Options, cluster, TestServer.Clock);
 }

@@ -40,9 +40,9 @@ internal sealed partial class ScenarioRunner
         ),
         (@"(\w+)'s service is stopped", (runner, groups) => runner.GetNode(groups[1].Value).StopService()),
         (@"(\w+)'s directory is replaced by a copy", (runner, groups) =>
-            runner.GetNode(groups[1].Value).Server.Directory.CopyId = runner.Cluster.Postgres.NewCopyId()),
-        ("the leader key is emptied", (runner, _) =>
-            runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", "")),
+            runner.GetNode(groups[1].Value).Server.Directory.CopyId = runner.Cluster.Postgres.NewCopyId()
+        ),
+        ("the leader key is emptied", (runner, _) => runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", "")),
         (@"(\w+)'s node record is lost", (runner, groups) => runner.GetNode(groups[1].Value).RecordFile.Saved = null),
         (@"(.+), as soon as a backup is restored", (runner, groups) => runner.RunWhenBackupRestored(groups[1].Value)),
         ("no primary may be stopped from now on", (runner, _) => runner.Monitor.Availability.ForbidStops()),

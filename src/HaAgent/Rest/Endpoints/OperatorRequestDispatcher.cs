@@ -36,7 +36,9 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return QueueFullResponse();
         }
 
-        var acceptTimeout = request is OperatorRequest.Switchover or OperatorRequest.Failover ? LeaderChangeAcceptTimeout : AcceptTimeout;
+        var acceptTimeout = request is OperatorRequest.Switchover or OperatorRequest.Failover
+            ? LeaderChangeAcceptTimeout
+            : AcceptTimeout;
 
         // If the HA loop has not evaluated the request within that time, withdraw the request. Otherwise both the
         // request and the client's retry could run, and a second reinitialize would delete the new base backup.

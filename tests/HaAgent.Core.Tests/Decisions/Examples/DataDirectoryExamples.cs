@@ -218,7 +218,12 @@ internal static class DataDirectoryExamples
         Expect<Decision.DeleteLeaderKey>(
             ReasonId.LeaderKeyOrphaned,
             "The leader key has had no lease for one ttl",
-            Given.From(new Fakes.ObservedNode(Given.Replica()).WithDcs(c => c with { OrphanedLeaderVersion = new(10) }).Observe(given => given, seconds: 30).View)
+            Given.From(
+                new Fakes.ObservedNode(Given.Replica())
+                    .WithDcs(c => c with { OrphanedLeaderVersion = new(10) })
+                    .Observe(given => given, seconds: 30)
+                    .View
+            )
         ),
         Expect<Decision.WriteConfig>(
             ReasonId.RestoringConfig,
