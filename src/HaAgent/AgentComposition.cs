@@ -7,7 +7,6 @@ using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Core.Threading;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Records;
 using HaAgent.Doctor;
 using HaAgent.Events;
 using HaAgent.Guarding;
@@ -208,7 +207,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
-    private string ClusterPrefix => new DcsKeys(_options.Local.Namespace, _options.Local.Scope).Prefix;
+    private string ClusterPrefix => $"{_options.Local.Namespace}/{_options.Local.Scope.Trim('/')}/";
 
     private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
     {
