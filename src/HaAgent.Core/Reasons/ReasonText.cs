@@ -189,7 +189,7 @@ public static class ReasonText
             (ReasonId.AcquiringAsPrimary, _) => "acquired session lock as a leader",
             (ReasonId.SwitchoverPollingCandidates, _) => "polling the candidates before the switchover",
             (ReasonId.SwitchoverAwaitsStreaming, _) =>
-                "PostgreSQL was just started or promoted: waiting for a candidate to resume streaming before the switchover",
+                "waiting for a candidate to resume streaming and to catch up before the switchover",
             (ReasonId.SwitchoverStoppingPrimary, var facts) => facts.Node.IsNone
                 ? "switchover: demoting myself"
                 : $"switchover: demoting myself in favor of {facts.Node}",

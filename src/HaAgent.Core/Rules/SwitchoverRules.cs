@@ -135,7 +135,7 @@ internal static class SwitchoverRules
         var candidates = GetCandidates(view, request);
         return Candidates.IsRecheckDue(view, candidates)
             ? new PollPeers(candidates, Candidates.PollTimeout, ReasonId.SwitchoverPollingCandidates)
-            : new Wait(ReasonId.SwitchoverPollingCandidates, view.At + Candidates.RecheckInterval);
+            : new Wait(ReasonId.SwitchoverAwaitsStreaming, view.At + Candidates.RecheckInterval);
     }
 
     private static Decision? ClearIfSlotsWouldBeLost(NodeView view)

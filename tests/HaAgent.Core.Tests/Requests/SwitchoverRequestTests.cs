@@ -1,6 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Effects;
+using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
@@ -105,8 +106,9 @@ public class SwitchoverRequestTests
             given.WithFailoverRequest("a", "b").WithUnreachablePeer("b")
         );
         Assert.IsType<Decision.PollPeers>(node.Observe(given => given).Decision);
+        var again = node.View.State.Peers.Readings[new("b")] with { PolledAt = node.View.At };
         Assert.IsType<Decision.ClearFailoverRequest>(
-            node.Observe(given => given.WithUnreachablePeer("b"), seconds: 2).Decision
+            node.Observe(given => given.WithState(s => s.Apply(new PeerResponded(again))), seconds: 2).Decision
         );
     }
 

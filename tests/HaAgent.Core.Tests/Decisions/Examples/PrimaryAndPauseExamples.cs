@@ -330,6 +330,15 @@ internal static class PrimaryAndPauseExamples
             ),
             Expect<Decision.Wait>(
                 ReasonId.SwitchoverAwaitsStreaming,
+                "The candidate of a new request has not responded to one poll" + suffix,
+                Given.From(
+                    new Fakes.ObservedNode(leader())
+                        .Observe(given => given.WithFailoverRequest("a", "b").WithUnreachablePeer("b"), seconds: 0)
+                        .View
+                )
+            ),
+            Expect<Decision.Wait>(
+                ReasonId.SwitchoverAwaitsStreaming,
                 "Right after a restart, no switchover candidate streams yet" + suffix,
                 JustStarted(leader())
             ),
