@@ -46,6 +46,15 @@ internal static class PrimaryAndPauseExamples
     public static readonly RuleExample[] All =
     [
         Expect<Decision.Wait>(
+            ReasonId.SwitchoverAwaitsStreaming,
+            "The candidate of a new request has not responded to one poll",
+            Given.From(
+                new Fakes.ObservedNode(Given.Primary())
+                    .Observe(given => given.WithFailoverRequest("a", "b").WithUnreachablePeer("b"), seconds: 0)
+                    .View
+            )
+        ),
+        Expect<Decision.Wait>(
             ReasonId.DcsUnavailable,
             "The DCS is unavailable and the lease is still valid",
             Given.Primary().WithLease(ShortTime).WithDcsUnavailable()
@@ -327,15 +336,6 @@ internal static class PrimaryAndPauseExamples
                             },
                         }
                     )
-            ),
-            Expect<Decision.Wait>(
-                ReasonId.SwitchoverAwaitsStreaming,
-                "The candidate of a new request has not responded to one poll" + suffix,
-                Given.From(
-                    new Fakes.ObservedNode(leader())
-                        .Observe(given => given.WithFailoverRequest("a", "b").WithUnreachablePeer("b"), seconds: 0)
-                        .View
-                )
             ),
             Expect<Decision.Wait>(
                 ReasonId.SwitchoverAwaitsStreaming,
