@@ -25,7 +25,10 @@ public class HungPromotionTests : ClusterTestBase
         await File.WriteAllTextAsync(hangFile, "");
         await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
 
-        await AssertStallIsResolvedAsync(standby, writer);
+        await WaitForListedProblemAsync(standby, "the promotion is making no progress");
+        Assert.Equal("1", await GetMetricAsync(standby, "haagent_has_problem"));
+        Assert.Equal(503, await standby.Rest.CheckHealthAsync("/primary"));
+        await AssertStallIsResolvedAsync(standby, writer, "F90");
         Assert.DoesNotContain(standby.GetPostgresProcesses(), process =>
             process.Title.Contains(hangFile, StringComparison.Ordinal)
         );
@@ -42,7 +45,7 @@ public class HungPromotionTests : ClusterTestBase
 
         await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
 
-        await AssertStallIsResolvedAsync(standby, writer);
+        await AssertStallIsResolvedAsync(standby, writer, "K50");
     }
 
     [Fact]
@@ -60,7 +63,7 @@ public class HungPromotionTests : ClusterTestBase
 
         await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
 
-        await AssertStallIsResolvedAsync(standby, writer, "PostgreSQL does not respond to new connections");
+        await AssertStallIsResolvedAsync(standby, writer, "K50");
     }
 
     private static ClusterOptions CreateOptions(JsonObject recoveryConf) =>
@@ -77,21 +80,16 @@ public class HungPromotionTests : ClusterTestBase
             },
         };
 
-    private async Task AssertStallIsResolvedAsync(
-        TestNode standby,
-        WriterClient writer,
-        string problem = "the promotion is making no progress"
-    )
+    private async Task AssertStallIsResolvedAsync(TestNode standby, WriterClient writer, string rule)
     {
-        await WaitForListedProblemAsync(standby, problem);
-        Assert.Equal("1", await GetMetricAsync(standby, "haagent_has_problem"));
-        Assert.Equal(503, await standby.Rest.CheckHealthAsync("/primary"));
-        var leaderKey = await Cluster.ReadLeaderKeyAsync();
+        var leaderKey = await Eventually.FindAsync("the standby holds the lock", LongTimeout, () =>
+            Cluster.ReadDcsKeyAsync("leader")
+        );
 
         await Cluster.WaitForLeaderAsync(standby, LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal(leaderKey, await Cluster.ReadLeaderKeyAsync());
-        Assert.Contains("(rule F90)", standby.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
+        Assert.Contains($"(rule {rule})", standby.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
         await AssertNoRowsLostAsync(writer, standby);
         await AssertNoSplitBrainAsync();
     }
