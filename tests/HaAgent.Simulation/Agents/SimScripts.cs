@@ -11,6 +11,8 @@ internal sealed record SimScriptBehavior(TimeSpan? Duration)
 {
     public const string PrePromote = "pre_promote";
 
+    public TimeSpan? Duration { get; set; } = Duration;
+
     /// <summary>If true, one script run in five exits with a nonzero code.</summary>
     public bool CanFailRandomly { get; set; }
 

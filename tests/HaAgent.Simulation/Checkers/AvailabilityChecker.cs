@@ -2,14 +2,27 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Checks that no primary is fenced, stopped or demoted in the absence of faults.</summary>
-internal sealed class AvailabilityChecker(SimCluster cluster)
+/// <summary>
+/// Checks invariant L3: a primary that serves its clients and can renew its lease is stopped only at an operator's
+/// request, whatever happens to the other members. Also checks that no guard fires beside a healthy agent.
+/// </summary>
+internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
+    /// <summary>The coverage counter for the samples in which L3 applied although the cluster was degraded.</summary>
+    public const string Protected = "L3 applied in a degraded cluster";
+
+    private readonly Dictionary<SimNode, TimeSpan> _excusedUntil = [];
     private readonly Dictionary<SimNode, TimeSpan> _lastStalledAt = [];
     private bool _areStopsForbidden;
 
     /// <summary>How long after a fault has ended it can still have an effect, such as a lease expiry.</summary>
     private TimeSpan FaultEffectDelay => TimeSpan.FromSeconds(cluster.Timing.Ttl + 45);
+
+    /// <summary>A <c>before_stop</c> script of random duration delays a stop by up to 40 s.</summary>
+    private TimeSpan ExcuseDuration =>
+        TimeSpan.FromSeconds(
+            cluster.LongestTtl + (cluster.Plan.HasScripts && cluster.Scripts.Duration is null ? 40 : 0)
+        );
 
     /// <summary>The time after which any stop of a primary is a violation.</summary>
     public TimeSpan StableFrom =>
@@ -36,6 +49,16 @@ internal sealed class AvailabilityChecker(SimCluster cluster)
             {
                 _lastStalledAt[node] = cluster.World.Time.Now;
             }
+
+            if (HasFault(node) || !CanRenewLease(node) || IsStopRequested(node))
+            {
+                // The agent may act on a fault that has just ended, or on a lease that it could not renew in time.
+                _excusedUntil[node] = cluster.World.Time.Now + ExcuseDuration;
+            }
+            else if (node.Server.IsWritable && !IsExcused(node) && !cluster.IsHealthy)
+            {
+                cluster.World.Count(Protected);
+            }
         }
     }
 
@@ -56,7 +79,56 @@ internal sealed class AvailabilityChecker(SimCluster cluster)
         CheckCount++;
         if (_areStopsForbidden || cluster.World.Time.Now > StableFrom)
         {
-            cluster.Violations.Add("availability", $"the primary {node} was stopped ({description}) without a fault");
+            cluster.Violations.Add("L3", $"the primary {node} was stopped ({description}) without a fault");
+            return;
+        }
+
+        Sample();
+        if (!IsExcused(node))
+        {
+            cluster.Violations.Add(
+                "L3",
+                $"the primary {node} was stopped ({description}) although it served clients and could renew its lease"
+            );
         }
     }
+
+    private bool IsExcused(SimNode node) =>
+        exemptions.IsLockUnreliable || cluster.World.Time.Now <= _excusedUntil.GetValueOrDefault(node);
+
+    private static bool HasFault(SimNode node) =>
+        node.Server.Faults is not { IsDiskFull: false, IsDiskNearlyFull: false, IsDiskHung: false }
+        || node.Server.Instance
+            is { Postmaster.IsFrozen: true }
+                or { IsInRecovery: false, CanServeNewConnections: false }
+        || node
+            is { Server.Directory.IsMovedAway: true }
+                or { Guard.CannotStart: true }
+                or { Guard.Process.IsFrozen: true };
+
+    private bool CanRenewLease(SimNode node)
+    {
+        if (node is { Agent.Process.IsFrozen: true } or { Agent: null, Server.HasProcesses: true })
+        {
+            return false;
+        }
+
+        return cluster.Etcd.IsQuorumReachableFrom(node.Name)
+            && !cluster.Etcd.RefusesWrites
+            && !cluster.Etcd.Faults.HasPendingFault(node.Name)
+            && !HasLossyLinkToEtcd(node);
+    }
+
+    private bool HasLossyLinkToEtcd(SimNode node)
+    {
+        var network = cluster.World.Network;
+        return cluster.EtcdHosts.Any(host =>
+            network.CanReach(node.Name, host.Name) && !network.IsLinkHealthy(node.Name, host.Name)
+        );
+    }
+
+    private bool IsStopRequested(SimNode node) =>
+        node.Agent is { IsShutdownRequested: true }
+        || cluster.World.Time.Now <= node.RestartDueAt + TimeSpan.FromSeconds(1)
+        || (cluster.Etcd.Keyspace.Find(SimCluster.Prefix + "failover")?.Value.Length > "{}".Length);
 }

@@ -33,10 +33,8 @@ internal sealed class SimCluster
     {
         World = world;
         Plan = plan;
-        Timing = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
-        Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodeCount);
+        ResetSettings();
         LongestTtl = plan.FallbackTtl;
-        (_hasFailsafeSetting, _hasFastProfile) = (plan.Failsafe, plan.HasFastProfile);
         Violations = new(world);
         Scripts = new(plan.ScriptDuration) { CanFailRandomly = plan.ScriptDuration is null };
         var rates = world.CreateRandom("clock rates");
@@ -238,6 +236,11 @@ internal sealed class SimCluster
     public void SendRequest(SimNode node, OperatorRequest request, TimeSpan effectDelay = default)
     {
         LastRequestAt = World.Time.Now + effectDelay;
+        if (request is OperatorRequest.Restart or OperatorRequest.ScheduleRestart && LastRequestAt > node.RestartDueAt)
+        {
+            node.RestartDueAt = LastRequestAt;
+        }
+
         if (node.Agent is { } agent && agent.Requests.TryEnqueue(request) is { } pending)
         {
             _requests.Add((agent, pending));
@@ -306,6 +309,14 @@ internal sealed class SimCluster
             World.Count("pause took effect after it was canceled");
             PutConfig(pause: false);
         }
+    }
+
+    /// <summary>Records that the settings are those which a bootstrap writes to <c>/config</c>.</summary>
+    public void ResetSettings()
+    {
+        Timing = (Plan.Ttl, Plan.LoopWait, Plan.RetryTimeout);
+        Synchronous = (Plan.SyncMode, Plan.IsStrict, Plan.SyncNodeCount);
+        (_hasFailsafeSetting, _hasFastProfile) = (Plan.Failsafe, Plan.HasFastProfile);
     }
 
     public void SelectFastProfile()

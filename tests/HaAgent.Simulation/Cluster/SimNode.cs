@@ -29,7 +29,6 @@ internal sealed class SimNode
 
     private readonly SimCluster _cluster;
     private readonly SimAgentEnvironment _agentEnvironment;
-    private bool _isRestartDisabled;
 
     public SimNode(SimCluster cluster, SimHost host, SimPostgresServer server)
     {
@@ -92,6 +91,12 @@ internal sealed class SimNode
     /// <summary>True while the host is powered off.</summary>
     public bool IsDown { get; private set; }
 
+    /// <summary>True if systemd does not restart the agent when it exits.</summary>
+    public bool IsRestartDisabled { get; private set; }
+
+    /// <summary>The latest time at which a requested restart of the server was or will be due.</summary>
+    public TimeSpan RestartDueAt { get; set; }
+
     /// <summary>True if the watchdog device has ever reset the host.</summary>
     public bool WasReset { get; private set; }
 
@@ -121,7 +126,7 @@ internal sealed class SimNode
             return;
         }
 
-        _isRestartDisabled = false;
+        IsRestartDisabled = false;
         var agent = new SimAgent(Host, _agentEnvironment);
         Agent = agent;
         agent.IterationCompleted += OnIterationCompleted;
@@ -136,14 +141,14 @@ internal sealed class SimNode
     /// </param>
     public void KillAgent(bool stayDown)
     {
-        _isRestartDisabled = stayDown;
+        IsRestartDisabled = stayDown;
         Agent?.Process.Kill();
     }
 
-    /// <summary>Shuts the agent down cleanly. It stays down until <see cref="StartAgent"/> is called.</summary>
-    public void StopService()
+    /// <summary>Shuts the agent and its server down cleanly, as <c>systemctl stop</c> does.</summary>
+    public void StopAgent()
     {
-        _isRestartDisabled = true;
+        IsRestartDisabled = true;
         Agent?.RequestShutdown();
     }
 
@@ -266,11 +271,11 @@ internal sealed class SimNode
 
         Agent = null;
         _cluster.OnAgentDied(this, agent);
-        if (!_isRestartDisabled && !IsDown)
+        if (!IsRestartDisabled && !IsDown)
         {
             _cluster.World.Time.After(AgentRestartDelay, () =>
             {
-                if (!_isRestartDisabled)
+                if (!IsRestartDisabled)
                 {
                     StartAgent();
                 }

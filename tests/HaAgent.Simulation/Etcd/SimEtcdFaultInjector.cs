@@ -32,6 +32,11 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
     public void DelayNextReply(string host, Type request, TimeSpan delay) =>
         _pendingFaults.Add(new(host, request, delay, BreaksConnection: false));
 
+    /// <summary>Returns true if a future response to this host will be dropped or delayed.</summary>
+    public bool HasPendingFault(string host) => _pendingFaults.Exists(fault => fault.Host == host);
+
+    public void CancelPending() => _pendingFaults.Clear();
+
     /// <summary>Transfers the Raft leadership to another member, if one can win an election.</summary>
     public void ForceElection()
     {

@@ -30,6 +30,9 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     /// <summary>Returns true if the seed's history includes service faults: seeds 5, 9, 13 and so on.</summary>
     public static bool HasServiceFaults(ulong seed) => seed > 1 && seed % 4 == 1 && !ServiceFaults.All.IsEmpty;
 
+    /// <summary>Returns true if the seed's history continues with maintenance and permanent faults.</summary>
+    public static bool HasPermanentFaults(ulong seed) => seed % 2 == 0;
+
     public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
         var plan = PlanOrdinaryFaults(seed, from, to);

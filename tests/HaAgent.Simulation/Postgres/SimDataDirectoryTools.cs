@@ -10,7 +10,7 @@ internal static class SimDataDirectoryTools
 {
     private static readonly Lsn FirstCheckpoint = new(0x1500028);
 
-    /// <summary>Starts initdb.</summary>
+    /// <summary>Starts initdb, or a custom bootstrap method that recovers a backup onto a new timeline.</summary>
     /// <param name="onExit">Receives the error message, or null on success.</param>
     public static SimTool InitDb(SimPostgresServer server, Action<string?> onExit)
     {
@@ -26,12 +26,20 @@ internal static class SimDataDirectoryTools
                     }
 
                     var directory = server.Directory;
-                    var end = new Lsn(FirstCheckpoint.Value + SimCheckpoint.Length);
-                    var branch = server.Environment.NewBranch(new(1), null, Lsn.Unknown, server);
+                    var backup = server.Environment.BootstrapBackup;
+                    var start = backup?.Flushed ?? FirstCheckpoint;
+                    var timeline = new Timeline((backup?.HighestKnownTimeline.Value ?? 0) + 1);
+                    var end = new Lsn(start.Value + SimCheckpoint.Length);
+                    var branch = server.Environment.NewBranch(
+                        timeline,
+                        backup?.Branch,
+                        backup?.Flushed ?? Lsn.Unknown,
+                        server
+                    );
                     branch.Extend(end);
-                    branch.Add(new(branch, FirstCheckpoint, FirstCheckpoint, end));
+                    branch.Add(new(branch, start, start, end));
                     directory.Content = DirectoryContent.Initialized;
-                    directory.SystemIdentifier = server.Environment.NewSystemIdentifier();
+                    directory.SystemIdentifier = backup?.SystemIdentifier ?? server.Environment.NewSystemIdentifier();
                     directory.CopyId = server.Environment.NewCopyId();
                     directory.Branch = branch;
                     directory.HighestKnownTimeline = branch.TimelineId;

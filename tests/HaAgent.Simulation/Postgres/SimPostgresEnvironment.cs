@@ -33,6 +33,9 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     /// <summary>The WAL archive, or null if archiving is off.</summary>
     public SimWalArchive? Archive { get; set; }
 
+    /// <summary>The backup that a custom bootstrap method restores, or null to run initdb.</summary>
+    public SimDirectory? BootstrapBackup { get; set; }
+
     public IReadOnlyCollection<SimPostgresServer> Servers => _servers.Values;
 
     /// <summary>Raised when a server starts to accept writes.</summary>

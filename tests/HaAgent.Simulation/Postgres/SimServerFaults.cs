@@ -50,6 +50,13 @@ internal sealed class SimServerFaults(SimRandom random)
 
     public void SlowNextCheckpoint(TimeSpan extraTime) => _slowCheckpoint = extraTime;
 
+    /// <summary>Cancels the delays and failures that were injected for operations that have not run yet.</summary>
+    public void CancelPending()
+    {
+        _slowStop = _slowRecovery = _slowPromote = _slowCheckpoint = TimeSpan.Zero;
+        FailNextBackup = FailNextRewind = FailNextRemoval = false;
+    }
+
     public TimeSpan NextLaunchTime() => random.Milliseconds(50, 300);
 
     public TimeSpan NextCrashRecoveryTime() => random.Milliseconds(100, 3000) + TakeOnce(ref _slowRecovery);

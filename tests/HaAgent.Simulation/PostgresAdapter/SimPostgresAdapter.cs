@@ -130,6 +130,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public void Kill()
     {
         _context.RecordKill();
+        _context.Server.Environment.RaiseStopRequested(_context.Server, StopMode.Immediate, "agent's SIGKILL");
         _context.Server.KillAllProcesses();
         if (_context.Server.IsKillPending && _cache.Latest.IsRunning)
         {

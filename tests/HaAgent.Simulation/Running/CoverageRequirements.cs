@@ -29,6 +29,12 @@ internal static class CoverageRequirements
         ("failsafe promises received", 100),
         ("write gates checked", 1500),
         ("DCS rollbacks under a healthy cluster", 8),
+        (WriteRecoveryChecker.Resumed, 200),
+        (PermanentFaultPhase.SuccessorHit, 40),
+        (PermanentFaultPhase.DuringDcsOutage, 40),
+        (AvailabilityChecker.Protected, 50_000),
+        .. PermanentFaults.All.Select(fault => (fault.CoverageCounter, 15)),
+        .. MaintenancePhase.Procedures.Select(procedure => (procedure.Name, 15)),
     ];
 
     /// <summary>Upper limits for the exemptions from invariants. Frequent exemptions could hide bugs.</summary>
@@ -38,6 +44,7 @@ internal static class CoverageRequirements
         (ConvergenceChecker.ReinitNeeded, 120),
         (RecoveryOperator.CoveragePrefix, 80),
         ("undetectable", 250),
+        (WriteRecoveryChecker.NoCandidate, 200),
     ];
 
     /// <summary>Writes the coverage report, in which "!!" marks each unmet requirement.</summary>

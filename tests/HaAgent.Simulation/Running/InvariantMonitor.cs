@@ -80,12 +80,15 @@ internal sealed class InvariantMonitor
         _undetectableRollbacks = new(cluster, Exemptions, _reachability, _synchronous);
         _newerHistory = new(cluster);
         Convergence = new(cluster);
-        Availability = new(cluster);
+        Availability = new(cluster, Exemptions);
+        WriteRecovery = new(cluster);
     }
 
     public InvariantExemptions Exemptions { get; }
     public ConvergenceChecker Convergence { get; }
     public AvailabilityChecker Availability { get; }
+
+    public WriteRecoveryChecker WriteRecovery { get; }
 
     public void Count(string counter) => _cluster.World.Count(counter);
 
@@ -94,6 +97,7 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _singleWriter.Check;
         _client.AboutToWrite += _dataRemoval.Sample;
         _client.AboutToWrite += Availability.Sample;
+        _client.AboutToWrite += WriteRecovery.Sample;
         _client.AboutToWrite += _elections.Sample;
         _client.AboutToWrite += _replicaDivergence.Sample;
         _client.AboutToWrite += _logicalSlot.Consume;
@@ -162,6 +166,7 @@ internal sealed class InvariantMonitor
     {
         servers.CommitAcknowledged += _handovers.OnCommitAcknowledged;
         servers.CommitAcknowledged += _synchronous.OnCommitAcknowledged;
+        servers.CommitAcknowledged += WriteRecovery.OnCommitAcknowledged;
         servers.BecameWritable += OnBecameWritable;
         servers.PromoteIssued += _timelines.OnPromoteIssued;
         servers.PromoteIssued += OnPromoteIssued;
@@ -177,7 +182,7 @@ internal sealed class InvariantMonitor
         };
         servers.StopRequested += (server, mode, originator) =>
         {
-            if (server.IsWritable)
+            if (server.IsWritable && originator != "operator")
             {
                 Availability.OnPrimaryStopped(GetNode(server), $"{mode} by the {originator}");
             }

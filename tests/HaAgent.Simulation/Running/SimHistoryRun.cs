@@ -122,8 +122,58 @@ internal sealed class SimHistoryRun
         {
             Cluster.Violations.Add("L1", $"the cluster recovered but failed again: {laterProblem}");
         }
+        else if (FaultPlan.HasPermanentFaults(World.Seed) && Cluster.IsHealthy && !Cluster.IsPausedInDcs)
+        {
+            RunLivenessPhase();
+        }
 
         _monitor.Finish();
+    }
+
+    /// <summary>Continues with maintenance and permanent faults, which therefore change no earlier event.</summary>
+    private void RunLivenessPhase()
+    {
+        World.Log.Write("run", "the liveness phase begins");
+        _monitor.Availability.LastFaultAt = TimeSpan.MaxValue / 2;
+
+        // The bound of L2 has no allowance for slow scripts or for delays that earlier faults have left behind.
+        Cluster.Scripts.Duration = TimeSpan.FromSeconds(1);
+        Cluster.Etcd.Faults.CancelPending();
+        foreach (var node in Cluster.Nodes)
+        {
+            node.Server.Faults.CancelPending();
+        }
+
+        var context = CreateContext(World.CreateRandom("permanent faults"));
+        var maintenance = context.Random.NextBool(0.3) ? new MaintenancePhase(context).Run() : [];
+        foreach (var wait in maintenance.Concat(new PermanentFaultPhase(context, _monitor.WriteRecovery).Run()))
+        {
+            if (!RunUntil(wait))
+            {
+                return;
+            }
+        }
+    }
+
+    /// <returns>False if a violation ended the history.</returns>
+    private bool RunUntil(PhaseWait wait)
+    {
+        var deadline = World.Time.Now + wait.Timeout;
+        while (!wait.IsOver() && World.Time.Now < deadline)
+        {
+            if (!RunUntil(World.Time.Now + TimeSpan.FromMilliseconds(50)))
+            {
+                return false;
+            }
+        }
+
+        if (wait.Requirement is null || wait.IsOver())
+        {
+            return true;
+        }
+
+        Cluster.Violations.Add("L2", $"still false after {wait.Timeout.TotalSeconds:0} s: {wait.Requirement}");
+        return false;
     }
 
     /// <summary>Runs until the cluster has recovered or the recovery timeout has passed.</summary>
@@ -170,15 +220,16 @@ internal sealed class SimHistoryRun
         return true;
     }
 
-    private void Inject(FaultKind kind)
-    {
-        var context = new FaultContext(Cluster, _random, _monitor.Exemptions, counter =>
-            World.Count($"fault {counter}")
-        )
+    private FaultContext CreateContext(SimRandom random) =>
+        new(Cluster, random, _monitor.Exemptions, counter => World.Count($"fault {counter}"))
         {
             Snapshots = _snapshots,
             InjectFollowUp = InjectFollowUp,
         };
+
+    private void Inject(FaultKind kind)
+    {
+        var context = CreateContext(_random);
         var mustBeHarmless = kind.RollsBackDcs && IsStable;
         if (!mustBeHarmless)
         {

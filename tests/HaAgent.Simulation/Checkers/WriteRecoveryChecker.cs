@@ -1,0 +1,159 @@
+using HaAgent.Core.Model;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks invariant L2: even if faults never end, writes resume within a bound as long as a healthy member may safely
+/// lead and reaches a majority of the DCS.
+/// </summary>
+/// <remarks>
+/// Only the simulated state and the documented settings decide who may lead. An agent's own assessment would excuse
+/// exactly the waits that this invariant is meant to find.
+/// </remarks>
+internal sealed class WriteRecoveryChecker(SimCluster cluster)
+{
+    /// <summary>The coverage counter for outages that ended although a permanent fault had caused them.</summary>
+    public const string Resumed = "writes resumed despite a permanent fault";
+
+    /// <summary>The coverage counter for histories that end in an outage to which L2 does not apply.</summary>
+    public const string NoCandidate = "permanent faults left no member that may lead";
+
+    /// <summary>Covers polls that time out, a crash recovery, the scripts and a promotion.</summary>
+    private const int TakeoverSeconds = 15;
+
+    /// <summary>Clients write at least every 200 ms, so a longer gap is an outage.</summary>
+    private static readonly TimeSpan MinOutage = TimeSpan.FromSeconds(1);
+
+    private WalPosition _primaryPosition;
+    private TimeSpan _servedAt;
+    private TimeSpan _sampledAt;
+    private TimeSpan _waited;
+    private int _faultCount;
+
+    /// <summary>True if a server that accepts new connections has just acknowledged a commit.</summary>
+    public bool IsServing => Now - _servedAt < MinOutage;
+
+    /// <summary>The longest outage that is allowed after the last fault.</summary>
+    /// <remarks>
+    /// One timeout detects the failure of the leader. Another fault can cost a second one, for example while the
+    /// election yields to a better candidate that cannot reach the DCS.
+    /// </remarks>
+    public TimeSpan Bound =>
+        (Math.Min(_faultCount, 2) * Timeout)
+        + TimeSpan.FromSeconds(cluster.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
+
+    /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
+    private TimeSpan Timeout =>
+        cluster.Plan.LeaseTerms.GetExpiry(TimeSpan.FromSeconds(Math.Max(cluster.Timing.Ttl, 10)));
+
+    private TimeSpan Now => cluster.World.Time.Now;
+
+    /// <summary>Restarts the bound. The first call starts the check.</summary>
+    public void OnFault() => (_faultCount, _waited) = (_faultCount + 1, TimeSpan.Zero);
+
+    public void OnCommitAcknowledged(CommitAck ack)
+    {
+        if (ack.Server.Instance is not { CanServeNewConnections: true })
+        {
+            return;
+        }
+
+        if (_faultCount > 0 && !IsServing)
+        {
+            cluster.World.Count(Resumed);
+        }
+
+        (_servedAt, _waited) = (Now, TimeSpan.Zero);
+    }
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        var elapsed = Now - _sampledAt;
+        _sampledAt = Now;
+        if (cluster.LeaderNode?.Server is { Instance.IsInRecovery: false } primary)
+        {
+            _primaryPosition = primary.Directory.WalEnd;
+        }
+
+        if (_faultCount == 0 || IsServing || IsWaitingForPostgres())
+        {
+            return;
+        }
+
+        var candidate = FindCandidate();
+        _waited = candidate is null ? TimeSpan.Zero : _waited + elapsed;
+        if (_waited > Bound)
+        {
+            var rules = cluster.Nodes.Select(node => $"{node} {node.Agent?.StatusCache.Latest?.RuleId ?? "no agent"}");
+            cluster.Violations.Add(
+                "L2",
+                $"no writes for {Bound.TotalSeconds:0} s although {candidate} may lead ({string.Join(", ", rules)})"
+            );
+        }
+    }
+
+    /// <summary>Returns a healthy member that may safely lead, or null if there is none.</summary>
+    public SimNode? FindCandidate() => cluster.Nodes.FirstOrDefault(node => IsHealthy(node) && MayLead(node));
+
+    /// <summary>
+    /// Returns true while commits wait for work whose duration depends on the amount of data: a checkpoint that delays
+    /// the end of synchronous replication, or the repair of a standby in strict mode.
+    /// </summary>
+    private bool IsWaitingForPostgres() =>
+        cluster.LeaderNode?.Server is { IsWritable: true, Instance: { CanServeNewConnections: true } primary }
+        && (
+            !primary.SyncRep.IsCheckpointerIdle
+            || (IsStrict && cluster.Nodes.Any(node => IsHealthy(node) && node.Server.Tool is not null))
+        );
+
+    private bool IsStrict => cluster.Synchronous is { Mode: not "off", IsStrict: true };
+
+    /// <remarks>The state of the server's processes is irrelevant, because the agent can restart them.</remarks>
+    private bool IsHealthy(SimNode node) =>
+        node is { IsDown: false, IsRestartDisabled: false, Agent: null or { Process.IsFrozen: false } }
+        && node.Server.Faults is { IsDiskFull: false, IsDiskNearlyFull: false, IsDiskHung: false, CannotStart: false }
+        && cluster.Etcd.IsQuorumReachableFrom(node.Name);
+
+    private bool MayLead(SimNode node)
+    {
+        var hasData =
+            node.Server.Directory is
+            { Content: DirectoryContent.Initialized, IsPartiallyRewound: false, HasBackupLabel: false };
+        if (!hasData || (cluster.IsFailsafe && cluster.IsListedInFailsafeKey(node) == false))
+        {
+            return false;
+        }
+
+        if (IsStrict && !GetConnectedPeers(node).Any(IsHealthy))
+        {
+            return false;
+        }
+
+        var position = node.Server.Directory.WalEnd;
+        if (cluster.Plan.CheckTimeline && position.Timeline < _primaryPosition.Timeline)
+        {
+            return false;
+        }
+
+        return cluster.Synchronous.Mode != "off" && cluster.Etcd.Find(SimCluster.Prefix + "sync") is { } sync
+            ? CanProveAllCommits(node, SyncKeyValue.Parse(sync.Value))
+            : _primaryPosition.Lsn.AheadOf(position.Lsn).Value <= cluster.MaximumLag;
+    }
+
+    private bool CanProveAllCommits(SimNode node, SyncKeyValue sync)
+    {
+        var votes = GetConnectedPeers(node)
+            .Where(peer => IsHealthy(peer) && peer.Host.AcceptsRestRequests)
+            .Append(node)
+            .Count(voter =>
+                sync.Standbys.Contains(voter.Name) && voter.Server.Directory.Written <= node.Server.Directory.Written
+            );
+        return sync.Leader == node.Name || (sync.Standbys.Contains(node.Name) && votes > sync.Quorum);
+    }
+
+    private IEnumerable<SimNode> GetConnectedPeers(SimNode node) =>
+        cluster.Nodes.Where(peer => peer != node && cluster.World.Network.AreConnected(node.Name, peer.Name));
+}

@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using HaAgent.Simulation.Checkers;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>Performs an ordinary maintenance procedure on a healthy cluster. Each step must succeed.</summary>
+internal sealed class MaintenancePhase(FaultContext context)
+{
+    public static readonly ImmutableArray<(
+        string Name,
+        Func<MaintenancePhase, IEnumerable<PhaseWait>> Run
+    )> Procedures =
+    [
+        ("maintenance: data directories copied", phase => phase.CopyDataDirectories()),
+        ("maintenance: refresh from a backup", phase => phase.RefreshFromBackup()),
+        ("maintenance: two quick switchovers", phase => phase.SwitchOverTwice()),
+        ("maintenance: etcd wiped in a pause", phase => phase.WipeDuringPause()),
+    ];
+
+    /// <summary>The timeout for steps that may include base backups and checkpoints.</summary>
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(150);
+
+    private SimCluster Cluster => context.Cluster;
+
+    /// <summary>The timeout for steps that have no reason to wait for a lease.</summary>
+    private TimeSpan StepTimeout => TimeSpan.FromSeconds(Cluster.Timing.LoopWait + Cluster.Plan.RaceBackoff + 15);
+
+    /// <summary>Performs a random procedure while the caller enumerates the waits.</summary>
+    public IEnumerable<PhaseWait> Run()
+    {
+        var (name, run) = context.Random.Pick(Procedures);
+        context.World.Log.Write("operator", name);
+        context.World.Count(name);
+        return run(this).Append(PhaseWait.For(TimeSpan.FromSeconds(Cluster.LongestTtl))).Append(WaitUntilHealthy());
+    }
+
+    private IEnumerable<PhaseWait> CopyDataDirectories()
+    {
+        yield return StopAgents();
+        foreach (var node in Cluster.Nodes)
+        {
+            node.Server.Directory.CopyId = Cluster.Postgres.NewCopyId();
+        }
+
+        yield return PhaseWait.For(context.PickOutageDuration());
+        yield return StartAgents();
+    }
+
+    private IEnumerable<PhaseWait> RefreshFromBackup()
+    {
+        var backup = DiskSnapshot.TryTake(Cluster.LeaderNode!)!.Directory;
+        foreach (var wait in SwitchOverTwice())
+        {
+            yield return wait;
+        }
+
+        yield return WaitUntilHealthy();
+        yield return StopAgents();
+        context.Etcd.Faults.DeleteAllKeys();
+        Cluster.ResetSettings();
+        Cluster.Postgres.BootstrapBackup = backup;
+        foreach (var node in Cluster.Nodes)
+        {
+            node.LoseDirectory();
+        }
+
+        // The exemptions after a DCS rollback must end first, so that L3 protects the new primary.
+        yield return new(() => !context.Exemptions.IsLockUnreliable, RecoveryTimeout);
+        yield return StartAgents();
+    }
+
+    private IEnumerable<PhaseWait> SwitchOverTwice()
+    {
+        for (var i = 0; i < 2; i++)
+        {
+            yield return PhaseWait.For(context.Random.Seconds(0, 3));
+            yield return new(() => FindCandidates().Length > 0, RecoveryTimeout, "a standby can take over");
+            var candidate = context.Random.Pick(FindCandidates());
+            context.World.Log.Write("operator", $"switchover to {candidate}");
+            Cluster.Switchover(Cluster.LeaderNode!, candidate);
+            yield return new(() => candidate.Server.IsWritable, StepTimeout, $"the switchover to {candidate} succeeds");
+        }
+    }
+
+    private IEnumerable<PhaseWait> WipeDuringPause()
+    {
+        context.Exemptions.BeginPause();
+        Cluster.PutConfig(pause: true);
+        yield return PhaseWait.For(StepTimeout);
+        foreach (var node in Cluster.Nodes)
+        {
+            node.KillAgent(stayDown: false);
+        }
+
+        context.Etcd.Faults.Wipe(keepsClusterId: context.Random.NextBool(0.3));
+        yield return new(
+            () => Cluster.IsPausedInDcs,
+            RecoveryTimeout,
+            "the DCS shows the pause, so that it can be ended"
+        );
+        Cluster.PutConfig(pause: false);
+        context.Exemptions.EndPause();
+        yield return new(() => !context.Exemptions.IsLockUnreliable, RecoveryTimeout);
+    }
+
+    private SimNode[] FindCandidates()
+    {
+        if (Cluster.LeaderNode is not { Server.IsWritable: true } leader)
+        {
+            return [];
+        }
+
+        var sync = Cluster.Etcd.Find(SimCluster.Prefix + "sync");
+        var synchronous = sync is null ? [] : SyncKeyValue.Parse(sync.Value).Standbys;
+        return
+        [
+            .. Cluster.Nodes.Where(node =>
+                node.StreamsFrom(leader) && (Cluster.Synchronous.Mode == "off" || synchronous.Contains(node.Name))
+            ),
+        ];
+    }
+
+    private PhaseWait StopAgents()
+    {
+        context.World.Log.Write("operator", "stops all agents");
+        foreach (var node in Cluster.Nodes)
+        {
+            context.World.Time.After(context.Random.Seconds(0, 2), node.StopAgent);
+        }
+
+        return new(
+            () => Cluster.Nodes.All(node => node is { Agent: null, Server.HasProcesses: false }),
+            RecoveryTimeout,
+            "all agents and servers stop"
+        );
+    }
+
+    private PhaseWait StartAgents()
+    {
+        context.World.Log.Write("operator", "starts all agents");
+        Cluster.Start();
+        return new(
+            () => Cluster.LeaderNode is { Server.IsWritable: true },
+            StepTimeout + TimeSpan.FromSeconds(Cluster.LongestTtl),
+            "a primary starts"
+        );
+    }
+
+    private PhaseWait WaitUntilHealthy() => new(() => Cluster.IsHealthy, RecoveryTimeout, "the cluster is healthy");
+}
