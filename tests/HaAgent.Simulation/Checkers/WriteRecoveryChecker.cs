@@ -26,22 +26,24 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// <summary>Clients write at least every 200 ms, so a longer gap is an outage.</summary>
     private static readonly TimeSpan MinOutage = TimeSpan.FromSeconds(1);
 
+    private string? _lastLeader;
+    private SimNode? _lastPrimary;
     private WalPosition _primaryPosition;
     private TimeSpan _servedAt;
     private TimeSpan _sampledAt;
     private TimeSpan _waited;
-    private int _faultCount;
+    private bool _isChecking;
 
     /// <summary>True if a server that accepts new connections has just acknowledged a commit.</summary>
     public bool IsServing => Now - _servedAt < MinOutage;
 
     /// <summary>The longest outage that is allowed after the last fault.</summary>
     /// <remarks>
-    /// One timeout detects the failure of the leader. Another fault can cost a second one, for example while the
-    /// election yields to a better candidate that cannot reach the DCS.
+    /// One timeout detects the failure of the leader. An impaired standby can cost a second one, for example while
+    /// the election yields to a better candidate that cannot reach the DCS.
     /// </remarks>
     public TimeSpan Bound =>
-        (Math.Min(_faultCount, 2) * Timeout)
+        ((HasImpairedStandby() ? 2 : 1) * Timeout)
         + TimeSpan.FromSeconds(cluster.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
 
     /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
@@ -51,7 +53,9 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     private TimeSpan Now => cluster.World.Time.Now;
 
     /// <summary>Restarts the bound. The first call starts the check.</summary>
-    public void OnFault() => (_faultCount, _waited) = (_faultCount + 1, TimeSpan.Zero);
+    public void OnFault() => (_isChecking, _waited) = (true, TimeSpan.Zero);
+
+    public void OnLockAcquired(string holder) => _lastLeader = holder;
 
     public void OnCommitAcknowledged(CommitAck ack)
     {
@@ -60,7 +64,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             return;
         }
 
-        if (_faultCount > 0 && !IsServing)
+        if (_isChecking && !IsServing)
         {
             cluster.World.Count(Resumed);
         }
@@ -68,17 +72,22 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
         (_servedAt, _waited) = (Now, TimeSpan.Zero);
     }
 
+    /// <summary>Records the primary and its WAL position. Also called when a server becomes writable.</summary>
+    public void RecordPrimary()
+    {
+        if (cluster.LeaderNode is { Server.Instance.IsInRecovery: false } primary)
+        {
+            (_lastPrimary, _primaryPosition) = (primary, primary.Server.Directory.WalEnd);
+        }
+    }
+
     /// <summary>Called before each round of client writes.</summary>
     public void Sample()
     {
         var elapsed = Now - _sampledAt;
         _sampledAt = Now;
-        if (cluster.LeaderNode?.Server is { Instance.IsInRecovery: false } primary)
-        {
-            _primaryPosition = primary.Directory.WalEnd;
-        }
-
-        if (_faultCount == 0 || IsServing || IsWaitingForPostgres())
+        RecordPrimary();
+        if (!_isChecking || IsServing || IsWaitingForPostgres())
         {
             return;
         }
@@ -108,6 +117,13 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             !primary.SyncRep.IsCheckpointerIdle
             || (IsStrict && cluster.Nodes.Any(node => IsHealthy(node) && node.Server.Tool is not null))
         );
+
+    private bool HasImpairedStandby() =>
+        cluster.Nodes.Any(node => node != _lastPrimary && !(IsHealthy(node) && CanBePolled(node)));
+
+    private bool CanBePolled(SimNode node) =>
+        node.Host.AcceptsRestRequests
+        && cluster.Nodes.Where(IsHealthy).All(peer => cluster.World.Network.AreConnected(peer.Name, node.Name));
 
     private bool IsStrict => cluster.Synchronous is { Mode: not "off", IsStrict: true };
 
@@ -148,10 +164,13 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
         var votes = GetConnectedPeers(node)
             .Where(peer => IsHealthy(peer) && peer.Host.AcceptsRestRequests)
             .Append(node)
-            .Count(voter =>
-                sync.Standbys.Contains(voter.Name) && voter.Server.Directory.Written <= node.Server.Directory.Written
-            );
-        return sync.Leader == node.Name || (sync.Standbys.Contains(node.Name) && votes > sync.Quorum);
+            .Count(voter => IsListed(voter) && voter.Server.Directory.Written <= node.Server.Directory.Written);
+
+        // A later holder of the lock may have acknowledged commits before it could write its name to /sync.
+        var wasLastLeader = sync.Leader == node.Name && _lastLeader == node.Name;
+        return wasLastLeader || (IsListed(node) && votes > sync.Quorum);
+
+        bool IsListed(SimNode member) => sync.Leader == member.Name || sync.Standbys.Contains(member.Name);
     }
 
     private IEnumerable<SimNode> GetConnectedPeers(SimNode node) =>

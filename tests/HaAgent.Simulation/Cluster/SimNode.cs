@@ -146,7 +146,7 @@ internal sealed class SimNode
     }
 
     /// <summary>Shuts the agent and its server down cleanly, as <c>systemctl stop</c> does.</summary>
-    public void StopAgent()
+    public void StopService()
     {
         IsRestartDisabled = true;
         Agent?.RequestShutdown();

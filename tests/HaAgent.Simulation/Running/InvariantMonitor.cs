@@ -193,6 +193,7 @@ internal sealed class InvariantMonitor
     {
         var node = GetNode(server);
         _singleWriter.Check();
+        WriteRecovery.RecordPrimary();
         _promotions.OnBecameWritable(node);
         _elections.OnBecameWritable(node);
         _guardProtocol.OnBecameWritable(node);
@@ -302,6 +303,7 @@ internal sealed class InvariantMonitor
         }
 
         _failovers.OnLockAcquired();
+        WriteRecovery.OnLockAcquired(holder);
         _gate.OnLockAcquired(holder);
         _singleWriter.OnLockAcquired(holder);
         if (_cluster.Find(holder) is { } node && change.Cause.Kind == KeyChangeCause.Client)

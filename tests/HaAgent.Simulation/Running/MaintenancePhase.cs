@@ -127,7 +127,7 @@ internal sealed class MaintenancePhase(FaultContext context)
         context.World.Log.Write("operator", "stops all agents");
         foreach (var node in Cluster.Nodes)
         {
-            context.World.Time.After(context.Random.Seconds(0, 2), node.StopAgent);
+            context.World.Time.After(context.Random.Seconds(0, 2), node.StopService);
         }
 
         return new(

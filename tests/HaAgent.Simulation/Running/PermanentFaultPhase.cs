@@ -57,6 +57,10 @@ internal sealed class PermanentFaultPhase(FaultContext context, WriteRecoveryChe
             context.World.Count(SuccessorHit);
             Inject(PermanentFaults.Disabling, successor);
         }
+        else if (checker.IsServing)
+        {
+            Inject(PermanentFaults.Disabling, leader);
+        }
 
         SimNode? FindSuccessor() => Cluster.LeaderNode == leader ? null : Cluster.LeaderNode;
     }
