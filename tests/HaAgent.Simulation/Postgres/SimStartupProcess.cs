@@ -224,6 +224,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     {
         if (instance.Shutdown.IsRequested)
         {
+            _isPromoting = false;
             return;
         }
 
