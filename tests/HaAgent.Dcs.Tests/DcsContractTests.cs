@@ -38,6 +38,31 @@ public abstract class DcsContractTests
             Assert.Empty(reading.Cluster.Members);
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task ResumesWatch_AfterException(bool isCancellation) =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            await b.ReadAsync(Deadline, Cancellation);
+
+            // The second agent makes no calls, so only its watch runs this handler.
+            var thrown = 0;
+            b.Changed += _ =>
+            {
+                Interlocked.Increment(ref thrown);
+                throw isCancellation ? new OperationCanceledException() : new InvalidOperationException();
+            };
+            foreach (var config in new[] { """{"ttl":40}""", """{"ttl":50}""", """{"ttl":60}""" })
+            {
+                await a.WriteAsync(DcsRecord.Config, config, expected: null, Deadline, Cancellation);
+                await WaitForStateAsync(b, state => state.Config?.Json == config);
+            }
+
+            Assert.True(thrown >= 2);
+        });
+
     [Fact]
     public Task GrantsLockToExactlyOneCandidate() =>
         TestAsync(async () =>

@@ -57,6 +57,24 @@ public sealed class SrvChannelTests
     }
 
     [Fact]
+    public async Task ReturnsFailure_WhenLookupThrows()
+    {
+        using var endpoints = Endpoints();
+        var defective = new SrvDiscovery(Options, dns: null!, TimeProvider.System);
+        var log = new MessageCollector();
+        using var channel = new SrvChannel(defective, endpoints, new FakeTimeProvider(), log);
+
+        var reply = await channel.WatchAsync(
+            new(),
+            new(TimeSpan.FromSeconds(1), Token: null),
+            EtcdTestAgent.Cancellation
+        );
+
+        Assert.False(reply.IsOk);
+        Assert.Contains("internal error", Assert.Single(log.Messages), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void OrdersSrvTargetsBeforeKnownMembers()
     {
         using var endpoints = Endpoints();

@@ -18,6 +18,8 @@ internal sealed class InvariantMonitor
 {
     private const int LoopDidNotSettleEventId = 1006;
     private const int InternalErrorEventId = 1030;
+    private const int EtcdWatchFailedEventId = 3103;
+    private const int ConsulWatchFailedEventId = 3724;
 
     /// <summary>The originator that the servers report for actions of an agent.</summary>
     private const string AgentOriginator = "agent";
@@ -359,6 +361,11 @@ internal sealed class InvariantMonitor
         if (id is LoopDidNotSettleEventId or InternalErrorEventId)
         {
             _cluster.Violations.Add("rules", $"{node}: {formatMessage()}");
+        }
+
+        if (id is EtcdWatchFailedEventId or ConsulWatchFailedEventId)
+        {
+            _cluster.Violations.Add("code", $"{node}: {formatMessage()}");
         }
     }
 

@@ -31,8 +31,8 @@ internal static partial class ConsulLog
 
     [LoggerMessage(
         EventId = 3724,
-        Level = LogLevel.Critical,
-        Message = "The watch on the keys in Consul failed because of an internal error"
+        Level = LogLevel.Error,
+        Message = "The watch on the keys in Consul failed because of an internal error; restarting it"
     )]
     public static partial void WatchCrashed(ILogger log, Exception exception);
 

@@ -38,30 +38,22 @@ internal sealed class ConsulWatch : IAsyncDisposable
         connection.Failed += Interrupt;
     }
 
-    /// <summary>Raised when the cache becomes usable or too old to use, and after an internal error.</summary>
+    /// <summary>Raised when the cache becomes usable or too old to use.</summary>
     public event Action<DcsChange>? Changed;
 
     /// <summary>The cached cluster state if a linearizable request has recently confirmed it.</summary>
-    /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
-    public DcsReading Latest
-    {
-        get
-        {
-            if (_running.IsFaulted)
-            {
-                throw new InvalidOperationException(
-                    "the watch on the keys in Consul failed because of an internal error",
-                    _running.Exception.InnerException
-                );
-            }
+    public DcsReading Latest =>
+        _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed)
+            ? new DcsReading.Available(_keys.Cache.Keys.State, confirmed)
+            : new DcsReading.Unavailable(_connection.LastError?.Failure ?? DcsFailure.TimedOut);
 
-            return _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed)
-                ? new DcsReading.Available(_keys.Cache.Keys.State, confirmed)
-                : new DcsReading.Unavailable(_connection.LastError?.Failure ?? DcsFailure.TimedOut);
-        }
-    }
-
-    public void Start() => _running = RunAsync(_stopSource.Token);
+    public void Start() =>
+        _running = WatchSupervisor.RunAsync(
+            RunAsync,
+            e => ConsulLog.WatchCrashed(_connection.Log, e),
+            _connection.Clock,
+            _stopSource.Token
+        );
 
     /// <inheritdoc cref="IDcs.ReadAsync"/>
     public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
@@ -99,38 +91,24 @@ internal sealed class ConsulWatch : IAsyncDisposable
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        try
+        var backoff = InitialBackoff;
+        while (true)
         {
-            var backoff = InitialBackoff;
-            while (true)
+            var (startedAt, aclToken) = (_connection.Now, _connection.Token);
+            if (await FollowAsync(cancellationToken) is { } error)
             {
-                var (startedAt, aclToken) = (_connection.Now, _connection.Token);
-                if (await FollowAsync(cancellationToken) is { } error)
-                {
-                    await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
-                    RaiseIfAvailabilityChanged();
-                }
-
-                if (_connection.Now - startedAt > MaxBackoff)
-                {
-                    backoff = InitialBackoff;
-                    continue;
-                }
-
-                await Task.Delay(backoff, _connection.Clock, cancellationToken);
-                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
+                RaiseIfAvailabilityChanged();
             }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            // Cancellation is the normal way for the watch to end.
-        }
-        catch (Exception e)
-        {
-            // Wake the HA loop. Its next read of the cluster state throws with this exception as the cause.
-            ConsulLog.WatchCrashed(_connection.Log, e);
-            Changed?.Invoke(DcsChange.Availability);
-            throw;
+
+            if (_connection.Now - startedAt > MaxBackoff)
+            {
+                backoff = InitialBackoff;
+                continue;
+            }
+
+            await Task.Delay(backoff, _connection.Clock, cancellationToken);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 

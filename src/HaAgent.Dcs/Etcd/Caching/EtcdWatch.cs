@@ -48,9 +48,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         _refresher.Confirmed += RaiseIfAvailabilityChanged;
     }
 
-    /// <summary>
-    /// Raised when the cache becomes usable or too old to use, and when the watch fails because of an internal error.
-    /// </summary>
+    /// <summary>Raised when the cache becomes usable or too old to use.</summary>
     public event Action<DcsChange>? Changed;
 
     /// <summary>
@@ -62,26 +60,18 @@ internal sealed class EtcdWatch : IAsyncDisposable
     /// The cached cluster state if a read has recently confirmed it; otherwise an unavailable reading with the reason
     /// why the last session ended.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
-    public DcsReading Latest
-    {
-        get
-        {
-            if (_running.IsFaulted)
-            {
-                throw new InvalidOperationException(
-                    "the etcd watch failed because of an internal error",
-                    _running.Exception.InnerException
-                );
-            }
+    public DcsReading Latest =>
+        _refresher.ConfirmedAt is { } confirmed && IsFresh(confirmed)
+            ? new DcsReading.Available(_cache.State, confirmed)
+            : new DcsReading.Unavailable((DcsFailure)_lastFailure);
 
-            return _refresher.ConfirmedAt is { } confirmed && IsFresh(confirmed)
-                ? new DcsReading.Available(_cache.State, confirmed)
-                : new DcsReading.Unavailable((DcsFailure)_lastFailure);
-        }
-    }
-
-    public void Start() => _running = RunAsync(_stopSource.Token);
+    public void Start() =>
+        _running = WatchSupervisor.RunAsync(
+            RunAsync,
+            e => DcsLog.WatchCrashed(_log, e, _keys.Prefix),
+            _clock,
+            _stopSource.Token
+        );
 
     /// <summary>Applies new timing settings, and starts a read if they make one due.</summary>
     public void ChangeTiming(CacheTiming timing)
@@ -104,59 +94,41 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
 
         await _stopSource.CancelOnCurrentContextAsync();
-        try
-        {
-            await _running;
-        }
-        catch (OperationCanceledException)
-        {
-            // Cancellation is the normal way for the watch to end.
-        }
-
+        await _running;
         _stopSource.Dispose();
     }
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        try
+        var backoff = InitialBackoff;
+        while (true)
         {
-            var backoff = InitialBackoff;
-            while (true)
+            var (endpoint, endpointSwitched) = _connection.Endpoints.GetCurrentWithToken();
+            var channel = endpoint.GetChannel(EtcdChannelKind.Bulk);
+            var startedAt = _connection.Now;
+            var status = await RunSessionAsync(endpoint, endpointSwitched, cancellationToken);
+            _lastFailure = (int)_client.RecordFailure(status);
+            DcsLog.WatchEnded(_log, _keys.Prefix, endpoint.ToString(), status.ToString());
+            if (EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint)
             {
-                var (endpoint, endpointSwitched) = _connection.Endpoints.GetCurrentWithToken();
-                var channel = endpoint.GetChannel(EtcdChannelKind.Bulk);
-                var startedAt = _connection.Now;
-                var status = await RunSessionAsync(endpoint, endpointSwitched, cancellationToken);
-                _lastFailure = (int)_client.RecordFailure(status);
-                DcsLog.WatchEnded(_log, _keys.Prefix, endpoint.ToString(), status.ToString());
-                if (EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint)
+                if (channel is not null)
                 {
-                    if (channel is not null)
-                    {
-                        endpoint.DropChannel(channel);
-                    }
-
-                    _connection.ReportEndpointFailure(endpoint, status, _connection.AttemptTimeout);
-                }
-                else
-                {
-                    _connection.RecordOutageEvidence(endpoint, status);
+                    endpoint.DropChannel(channel);
                 }
 
-                RaiseIfAvailabilityChanged();
-
-                // Back off between short sessions, so that etcd is not flooded. A long session resets the backoff.
-                backoff = _connection.Now - startedAt > MaxBackoff ? InitialBackoff : backoff;
-                await Task.Delay(backoff, _clock, cancellationToken);
-                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                _connection.ReportEndpointFailure(endpoint, status, _connection.AttemptTimeout);
             }
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            // Wake the HA loop. Its next read of the cluster state throws with this exception as the cause.
-            DcsLog.WatchCrashed(_log, e, _keys.Prefix);
-            Changed?.Invoke(DcsChange.Availability);
-            throw;
+            else
+            {
+                _connection.RecordOutageEvidence(endpoint, status);
+            }
+
+            RaiseIfAvailabilityChanged();
+
+            // Back off between short sessions, so that etcd is not flooded. A long session resets the backoff.
+            backoff = _connection.Now - startedAt > MaxBackoff ? InitialBackoff : backoff;
+            await Task.Delay(backoff, _clock, cancellationToken);
+            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
     }
 

@@ -28,8 +28,8 @@ internal static partial class DcsLog
 
     [LoggerMessage(
         EventId = 3103,
-        Level = LogLevel.Critical,
-        Message = "The watch on {Prefix} failed because of an internal error"
+        Level = LogLevel.Error,
+        Message = "The watch on {Prefix} failed because of an internal error; restarting it"
     )]
     public static partial void WatchCrashed(ILogger log, Exception exception, string prefix);
 

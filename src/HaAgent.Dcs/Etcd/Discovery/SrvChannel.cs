@@ -83,6 +83,13 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
         {
             return e.Message;
         }
+#pragma warning disable CA1031 // The exception is logged, and the next call starts another lookup.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            DiscoveryLog.LookupCrashed(log, e);
+            return e.Message;
+        }
     }
 }
 
@@ -95,4 +102,11 @@ internal static partial class DiscoveryLog
         Message = "Discovered etcd endpoints from SRV records: {Endpoints}"
     )]
     public static partial void EndpointsDiscovered(ILogger log, string endpoints);
+
+    [LoggerMessage(
+        EventId = 3211,
+        Level = LogLevel.Error,
+        Message = "The lookup of the SRV records failed because of an internal error"
+    )]
+    public static partial void LookupCrashed(ILogger log, Exception exception);
 }
