@@ -61,8 +61,10 @@ public abstract class BackendContractTests : DcsContractTests
         });
 
     [Fact]
-    public async Task PassesServerCheck() =>
-        Assert.Empty((await CreateBackend(_scope, "a").CheckServersAsync(Clock, Cancellation)).Errors);
+    public Task PassesServerCheck() =>
+        TestAsync(async () =>
+            Assert.Empty((await CreateBackend(_scope, "a").CheckServersAsync(Clock, Cancellation)).Errors)
+        );
 
     [Fact]
     public Task KeepsLock_WhenConfigurationIsReloaded() =>
@@ -74,7 +76,7 @@ public abstract class BackendContractTests : DcsContractTests
             Assert.Equal(held.LeaseId, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).LeaseId);
         });
 
-    /// <summary>Calls <see cref="DcsFactory.Create"/> with a section for the test's server.</summary>
+    /// <summary>Creates the backend for the test's server.</summary>
     protected abstract IDcsBackend CreateBackend(string scope, string memberName);
 
     protected sealed override IAgentDcs Start(string name) =>

@@ -8,8 +8,9 @@ namespace HaAgent.Simulation;
 internal static class Program
 {
     private const string Usage = """
-        sim COUNT [--from SEED] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
+        sim COUNT [--from SEED] [--step N] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
             Run COUNT random histories.
+            --step         run only every Nth seed
             --first        stop at the first violation
             --invariants   fail only on violations of these invariants
             --no-coverage  do not check the coverage requirements
@@ -51,7 +52,7 @@ internal static class Program
 
     private static int RunHistories(string[] args, long count)
     {
-        var batch = new HistoryBatch();
+        var batch = new HistoryBatch { SeedStep = GetNumberOption(args, "--step") ?? 1 };
         batch.Run(
             GetNumberOption(args, "--from") ?? 1,
             count,

@@ -24,14 +24,17 @@ internal sealed class SimEtcdFixture
 
     private readonly Dictionary<SimProcess, SimLoopContext> _loopContexts = [];
 
-    public SimEtcdFixture(int members, ulong seed = 1)
+    public SimEtcdFixture(int members, ulong seed = 1, bool isConsul = false)
     {
         World = new(seed);
         World.Log.KeepsText = true;
         Etcd = new(
             World,
             [.. Enumerable.Range(1, members).Select(i => new SimHost(World, $"etcd{i}", 1 + (i * 0.0001)))]
-        );
+        )
+        {
+            IsConsul = isConsul,
+        };
         Client = new SimHost(World, "client").Start("client");
         Clock = new SimClock(Client);
     }

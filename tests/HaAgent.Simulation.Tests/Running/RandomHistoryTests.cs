@@ -35,23 +35,8 @@ public class RandomHistoryTests
         Assert.Distinct(batch.Hashes.Values); // Each seed must produce a different history.
     }
 
-    /// <summary>The mode changes only the timing of leases, so a twentieth of the histories is enough.</summary>
-    [Fact]
-    public void ViolatesNoInvariant_WithConsulLeases()
-    {
-        var batch = new HistoryBatch();
-        var count = Math.Max(5, SimulationLimits.HistoryCount / 20);
-        batch.Run(ClusterPlan.FirstConsulSeed, count, Environment.ProcessorCount, stopAtFirst: false);
-        var report = new StringWriter();
-        foreach (var failed in batch.Failed.Take(2))
-        {
-            SimReportWriter.WriteFailure(failed, report);
-        }
-
-        Assert.True(batch.Failed.Count == 0, report.ToString());
-    }
-
-    public static TheoryData<ulong> RepeatedSeeds => [.. new ulong[] { 8, 7 }.Take(SimulationLimits.MaxSeeds)];
+    public static TheoryData<ulong> RepeatedSeeds =>
+        [ClusterPlan.FirstConsulSeed, .. new ulong[] { 8, 7 }.Take(SimulationLimits.MaxSeeds)];
 
     [Theory]
     [MemberData(nameof(RepeatedSeeds))]

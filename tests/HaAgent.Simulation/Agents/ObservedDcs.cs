@@ -10,27 +10,14 @@ namespace HaAgent.Simulation.Agents;
 /// </summary>
 /// <param name="inner">The real client, which this object disposes.</param>
 /// <param name="self">The name of the local member.</param>
-/// <param name="terms">
-/// The terms that the HA loop sees. The client requests a lease that lasts as long as these terms let it last, and the
-/// loop receives only the guaranteed part of that time.
-/// </param>
-/// <param name="initialTtl">The <c>ttl</c> setting until <see cref="Configure"/> is called.</param>
 /// <param name="onRefused">
 /// Receives the key name, whether the write was a delete, and the call that was refused.
 /// </param>
-internal sealed class ObservedDcs(
-    IDcs inner,
-    NodeName self,
-    LeaseTerms terms,
-    TimeSpan initialTtl,
-    Action<string, bool, TrackedDcsCall> onRefused
-) : IDcs
+internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool, TrackedDcsCall> onRefused) : IDcs
 {
-    private TimeSpan _ttl = initialTtl;
-
     public DcsReading Latest => inner.Latest;
 
-    public LeaseTerms LeaseTerms => terms;
+    public LeaseTerms LeaseTerms => inner.LeaseTerms;
 
     public IReadOnlyList<string> Notices => inner.Notices;
 
@@ -111,11 +98,8 @@ internal sealed class ObservedDcs(
             inner.WriteIfLeaderAsync(record, value, expected, deadline, cancellationToken)
         );
 
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
-    {
-        _ttl = ttl;
-        inner.Configure(terms.GetExpiry(ttl), loopWait, retryTimeout);
-    }
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
+        inner.Configure(ttl, loopWait, retryTimeout);
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
@@ -134,21 +118,12 @@ internal sealed class ObservedDcs(
     private async Task<LeaseResult> ObserveLeaseRequestAsync(Func<Task<LeaseResult>> request)
     {
         var call = TrackedDcsCall.Begin();
-        var ttlAtStart = _ttl;
         var response = await request();
         if (response.Outcome == LeaseOutcome.NotHeld)
         {
             onRefused(DcsKeys.Leader, false, call);
         }
 
-        if (terms == LeaseTerms.Exact)
-        {
-            return response;
-        }
-
-        // An attempt may have requested its lease before or after a change of ttl.
-        var limit = _ttl > ttlAtStart ? _ttl : ttlAtStart;
-        var guarantee = response.GuaranteedFor / terms.ExpiryFactor;
-        return response with { GuaranteedFor = guarantee < limit ? guarantee : limit };
+        return response;
     }
 }

@@ -9,14 +9,18 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Consul;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Simulation.Agents;
@@ -28,7 +32,9 @@ internal sealed record SimAgentEnvironment
 
     /// <summary>The <c>etcd3</c> section of the configuration file.</summary>
     public required JsonObject Etcd { get; init; }
-    public required LeaseTerms LeaseTerms { get; init; }
+
+    /// <summary>The Consul that the agent uses instead of etcd, or null.</summary>
+    public required SimConsul? Consul { get; init; }
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
@@ -54,7 +60,7 @@ internal sealed record SimAgentEnvironment
     public required Func<LocalSettings> ReadLocalSettings { get; init; }
 }
 
-/// <summary>One agent process. It runs the real HA loop and the real etcd client on simulated resources.</summary>
+/// <summary>One agent process. It runs the real HA loop and the real DCS client on simulated resources.</summary>
 internal sealed class SimAgent
 {
     private readonly SimAgentEnvironment _environment;
@@ -255,26 +261,9 @@ internal sealed class SimAgent
         );
         StatusCache.Published += status => SaveDynamicConfig(status, settings);
         var loggers = new SimLoggerFactory(world.Log, Process.Host.Name);
-        var options = EtcdOptions.Read(
-            _environment.Etcd,
-            _environment.Identity.Scope,
-            null,
-            _environment.Identity.Name.Value
-        );
-        var current = settings.Current;
-        var connection = new EtcdConnection(
-            options,
-            new(_environment.LeaseTerms.GetExpiry(current.Ttl), current.LoopWait, current.RetryTimeout),
-            _clock,
-            random.ToRandom(),
-            NullLogger.Instance,
-            address => _environment.ConnectToEtcd(Process, address)
-        );
         _dcs = new ObservedDcs(
-            EtcdDcs.Start(options, connection, _clock, loggers.CreateLogger("HaAgent.Dcs")),
+            StartDcs(settings.Current, random, loggers.CreateLogger("HaAgent.Dcs")),
             _environment.Identity.Name,
-            _environment.LeaseTerms,
-            current.Ttl,
             _environment.OnWriteRefused
         );
         _loop = new HaLoop(
@@ -306,6 +295,22 @@ internal sealed class SimAgent
         );
         _loop.EventApplied += OnEventApplied;
         _ = RunLoopAsync(_loop);
+    }
+
+    private IDcs StartDcs(HaSettings settings, SimRandom random, ILogger log)
+    {
+        var (scope, name) = (_environment.Identity.Scope, _environment.Identity.Name.Value);
+        var timing = new CacheTiming(settings.Ttl, settings.LoopWait, settings.RetryTimeout);
+        if (_environment.Consul is { } consul)
+        {
+            return ConsulDcs.Start(consul.CreateOptions(Process, scope, name), timing, _clock, log);
+        }
+
+        var options = EtcdOptions.Read(_environment.Etcd, scope, null, name);
+        var connection = new EtcdConnection(options, timing, _clock, random.ToRandom(), NullLogger.Instance, address =>
+            _environment.ConnectToEtcd(Process, address)
+        );
+        return EtcdDcs.Start(options, connection, _clock, log);
     }
 
     /// <summary>Logs the event if it changed the node state, and forwards it to the subscribers.</summary>

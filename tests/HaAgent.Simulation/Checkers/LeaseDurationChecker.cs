@@ -28,7 +28,7 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
             return;
         }
 
-        // With Consul's leases, only the first half of a lease's lifetime is guaranteed.
+        // On Consul, only the first half of a lease's lifetime is guaranteed.
         var lifetime = TimeSpan.FromSeconds(cluster.Etcd.Keyspace.Leases.GetValueOrDefault(leaseId)?.Ttl ?? 0);
         var actual = remaining - (lifetime - (lifetime / cluster.Plan.LeaseTerms.ExpiryFactor));
         CheckCount++;

@@ -1,5 +1,7 @@
 using System.Globalization;
 using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Consul.Options;
+using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Cluster;
@@ -15,8 +17,8 @@ internal sealed record ClusterPlan
     /// <summary>The name of the slot that <see cref="HasLogicalSlot"/> configures.</summary>
     public const string LogicalSlot = "reports";
 
-    /// <summary>The histories from this seed on have <see cref="HasConsulLeases"/>.</summary>
-    public const ulong FirstConsulSeed = 1_000_000_001;
+    /// <summary>Every fifth history from this seed on has <see cref="HasConsul"/>.</summary>
+    public const ulong FirstConsulSeed = 45;
 
     public int ServerCount { get; init; } = 3;
     public int EtcdMemberCount { get; init; } = 3;
@@ -32,13 +34,13 @@ internal sealed record ClusterPlan
     /// </summary>
     public bool HasDedicatedEtcdHosts { get; init; } = true;
 
-    /// <summary>
-    /// Gives leases the timing of Consul's sessions: a lease is guaranteed for half of <c>ttl</c>, and expires after
-    /// <c>ttl</c> but not before 20 seconds.
-    /// </summary>
-    public bool HasConsulLeases { get; init; }
+    /// <summary>If true, the agents use Consul, and the etcd members act as its servers.</summary>
+    public bool HasConsul { get; init; }
 
-    public LeaseTerms LeaseTerms => HasConsulLeases ? new(2, TimeSpan.FromSeconds(10)) : LeaseTerms.Exact;
+    /// <summary><c>consul.consistency</c>: the consistency mode of blocking queries.</summary>
+    public ConsulConsistency ConsulConsistency { get; init; }
+
+    public LeaseTerms LeaseTerms => HasConsul ? SimConsul.Terms : LeaseTerms.Exact;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;
     public int RetryTimeout { get; init; } = 10;
@@ -131,6 +133,7 @@ internal sealed record ClusterPlan
         // Separate random streams keep these draws from changing the other settings of a seed.
         var sync = SimRandom.Create(seed, "sync");
         var slots = SimRandom.Create(seed, "slots");
+        var hasConsul = seed >= FirstConsulSeed && seed % 5 == 0;
         var plan = new ClusterPlan
         {
             HasPhysicalSlot = slots.NextBool(0.3),
@@ -152,12 +155,13 @@ internal sealed record ClusterPlan
             MayRemoveData = true,
             PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
-            HasOldEtcd = random.NextBool(0.25) && seed < FirstConsulSeed,
-            HasConsulLeases = seed >= FirstConsulSeed,
+            HasOldEtcd = random.NextBool(0.25) && !hasConsul,
+            HasConsul = hasConsul,
+            ConsulConsistency = SimRandom.Create(seed, "consistency").Pick(Enum.GetValues<ConsulConsistency>()),
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
             HasScripts = random.NextBool(0.3),
-            HasEtcdAuthentication = random.NextBool(0.5),
+            HasEtcdAuthentication = random.NextBool(0.5) && !hasConsul,
         };
         return hasShortTtl && SimRandom.Create(seed, "profile").NextBool(0.6) ? plan.WithFastProfile() : plan;
     }
@@ -228,7 +232,7 @@ internal sealed record ClusterPlan
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout ?? 300}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
-                + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsulLeases ? ", Consul leases" : "")}"
+                + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsul ? $", Consul ({ConsulConsistency})" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );
     }

@@ -6,6 +6,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Status;
 using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
@@ -50,7 +51,8 @@ internal sealed class SimCluster
                     !plan.HasDedicatedEtcdHosts && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}")
                 ),
         ];
-        Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.17" };
+        Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.17", IsConsul = plan.HasConsul };
+        Consul = plan.HasConsul ? new(Etcd, plan.ConsulConsistency) : null;
         if (plan.HasEtcdAuthentication)
         {
             Etcd.Auth.User = EtcdCredentials;
@@ -73,7 +75,12 @@ internal sealed class SimCluster
     public ViolationCollector Violations { get; }
     public SimScriptBehavior Scripts { get; }
     public SimPoolerBehavior Poolers { get; } = new();
+
+    /// <summary>The servers of the DCS, also if the agents reach them through <see cref="Consul"/>.</summary>
     public SimEtcd Etcd { get; }
+
+    /// <summary>Null if the agents use etcd.</summary>
+    public SimConsul? Consul { get; }
     public ImmutableArray<SimHost> EtcdHosts { get; }
     public SimPostgresEnvironment Postgres { get; }
     public IReadOnlyList<SimNode> Nodes { get; }

@@ -52,7 +52,7 @@ internal sealed class SimNode
                 WalKey = $"key-{host}",
             },
             Etcd = BuildEtcdSection(cluster),
-            LeaseTerms = cluster.Plan.LeaseTerms,
+            Consul = cluster.Consul,
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,

@@ -1,10 +1,11 @@
+using Etcdserverpb;
 using Google.Protobuf;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A gRPC call in flight from a simulated process to an etcd member.</summary>
+/// <summary>A call in flight from a simulated process to an etcd member.</summary>
 internal abstract class SimCall(SimProcess caller, IMessage request, string? token)
 {
     public SimProcess Caller { get; } = caller;
@@ -12,7 +13,7 @@ internal abstract class SimCall(SimProcess caller, IMessage request, string? tok
     public IMessage Request { get; } = request;
     public string? Token { get; } = token;
 
-    /// <summary>The agent's DCS call that this gRPC call is part of, if any.</summary>
+    /// <summary>The agent's DCS call that this call is part of, if any.</summary>
     public TrackedDcsCall? TrackedCall { get; } = TrackedDcsCall.Current;
 
     /// <summary>True once the client has stopped waiting, because of a response, a timeout or a cancellation.</summary>
@@ -23,6 +24,15 @@ internal abstract class SimCall(SimProcess caller, IMessage request, string? tok
 
     /// <summary>The time at which the call reached the server.</summary>
     public TimeSpan ArrivedAt { get; set; }
+
+    /// <summary>How long the call may wait for a change before the server's request timeout starts.</summary>
+    public TimeSpan MaxWait { get; init; }
+
+    /// <summary>Serves a call that is not part of etcd's API. Returns false to leave the call to the member.</summary>
+    public virtual bool TryServe(SimEtcdMember member) => false;
+
+    /// <summary>Applies a committed transaction that is not in etcd's format. Returns null for any other.</summary>
+    public virtual TxnResponse? TryTransact(SimKeyspace keyspace) => null;
 
     /// <summary>Delivers a response or an error to the client. The client's process must be running.</summary>
     public abstract void Receive(int sequence, GrpcStatus status, IMessage? message);

@@ -57,6 +57,15 @@ internal sealed class SimEtcd
     /// </summary>
     public string Version { get; set; } = "3.5.17";
 
+    /// <summary>
+    /// True if the members act as the servers of a simulated Consul. They then differ from etcd in the timers of
+    /// leases, in an operator's write to a leased key, and in a restore.
+    /// </summary>
+    public bool IsConsul { get; init; }
+
+    /// <summary>The hosts whose clients cannot reach the members, because their Consul agent is stopped.</summary>
+    public HashSet<string> HostsWithoutConsulAgent { get; } = [];
+
     /// <summary>Injects faults and performs operator actions.</summary>
     public SimEtcdFaultInjector Faults { get; }
 
@@ -132,7 +141,7 @@ internal sealed class SimEtcd
     /// <summary>Returns true if a client on this host could complete a linearizable read now.</summary>
     public bool IsQuorumReachableFrom(string host)
     {
-        if (!HasQuorum)
+        if (!HasQuorum || HostsWithoutConsulAgent.Contains(host))
         {
             return false;
         }
@@ -287,6 +296,19 @@ internal sealed class SimEtcd
         }
 
         RaftLog.Restore(snapshot);
+    }
+
+    /// <summary>
+    /// Restores a snapshot as a running Consul does, which requires a quorum. No server restarts, the Raft index keeps
+    /// rising, and each session gets its full TTL.
+    /// </summary>
+    internal void RestoreOnline(SimEtcdSnapshot snapshot)
+    {
+        var leader = RaftLeader!.Server;
+        RaftLog.AppendRestore(snapshot with { Revision = Keyspace.Revision + 1 });
+        leader.Apply(RaftLog.Committed.Count);
+        leader.Lessor.Reset();
+        leader.Lessor.Promote();
     }
 
     private void ScheduleTick() => World.Time.After(_random.Milliseconds(90, 110), () =>

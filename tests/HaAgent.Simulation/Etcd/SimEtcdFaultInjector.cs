@@ -84,7 +84,7 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
         cluster.World.Count("etcd wiped");
     }
 
-    /// <summary>Runs <c>etcdutl snapshot restore</c> on every member.</summary>
+    /// <summary>Runs <c>etcdutl snapshot restore</c> on every member, or <c>consul snapshot restore</c>.</summary>
     /// <param name="bump">The value of <c>--bump-revision</c>, or 0 for none.</param>
     public void Restore(SimEtcdSnapshot snapshot, bool keepsClusterId, long bump = 0)
     {
@@ -95,6 +95,12 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
             )
         );
         cluster.OnRollingBack(snapshot.Revision);
+        if (cluster.IsConsul && keepsClusterId && cluster.HasQuorum)
+        {
+            cluster.RestoreOnline(snapshot);
+            return;
+        }
+
         cluster.Restore(bump > 0 ? snapshot.WithBumpedRevision(bump) : snapshot, keepsClusterId);
     }
 
@@ -123,9 +129,13 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
     public bool Delete(string path) =>
         ProposeAsOperator(new(SimCommandKind.Transaction, EtcdRequests.Delete(path), OperatorOrigin));
 
-    /// <summary>Writes a key without a lease.</summary>
-    public bool Put(string path, string value) =>
-        ProposeAsOperator(new(SimCommandKind.Transaction, EtcdRequests.Set(path, value, lease: 0), OperatorOrigin));
+    /// <summary>Writes a key without a lease. On Consul, a locked key keeps its session.</summary>
+    public bool Put(string path, string value)
+    {
+        var transaction = EtcdRequests.Set(path, value, lease: 0);
+        transaction.Success[0].RequestPut.IgnoreLease = cluster.IsConsul;
+        return ProposeAsOperator(new(SimCommandKind.Transaction, transaction, OperatorOrigin));
+    }
 
     /// <summary>Revokes the lease of a key before it expires (etcd-io/etcd#15247).</summary>
     public bool RevokeLeaseEarly(string path) =>

@@ -37,6 +37,9 @@ internal sealed class SimEtcdServer
     /// <summary>The revision that this member has applied.</summary>
     public long Revision { get; private set; } = 1;
 
+    /// <summary>Raised after this member has applied committed commands.</summary>
+    public event Action? Applied;
+
     public void Receive(SimCall call)
     {
         if (_self.Process.IsDead)
@@ -95,6 +98,7 @@ internal sealed class SimEtcdServer
         }
 
         _watches.SendPendingEvents();
+        Applied?.Invoke();
     }
 
     public void OnLeaderChanged()
@@ -182,7 +186,10 @@ internal sealed class SimEtcdServer
             return;
         }
 
-        Dispatch(call);
+        if (!call.TryServe(_self))
+        {
+            Dispatch(call);
+        }
     }
 
     private void Dispatch(SimCall call)

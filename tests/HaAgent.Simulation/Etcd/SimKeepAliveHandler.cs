@@ -35,7 +35,11 @@ internal sealed class SimKeepAliveHandler(SimEtcdMember self, SimEtcd cluster)
         {
             Forward(call, leaseId, header);
         }
-        else if (cluster.World.Time.Now - self.Raft.TickedAt <= LeadershipTrustWindow || cluster.HasStaleLeaderLeaseBug)
+        else if (
+            cluster.World.Time.Now - self.Raft.TickedAt <= LeadershipTrustWindow
+            || cluster.HasStaleLeaderLeaseBug
+            || cluster.IsConsul
+        )
         {
             Respond(call, leaseId, header, Renew(leaseId));
         }

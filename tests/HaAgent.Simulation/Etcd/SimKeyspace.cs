@@ -52,6 +52,27 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
         return response;
     }
 
+    /// <summary>Returns the keys under a prefix as they were at a revision, by path.</summary>
+    public SortedDictionary<string, KeyValue> ListAt(long revision, string prefix)
+    {
+        var keys = new SortedDictionary<string, KeyValue>(_keys, StringComparer.Ordinal);
+        for (var i = _history.Count - 1; i >= 0 && _history[i].Revision > revision; i--)
+        {
+            keys.Remove(_history[i].Path);
+            if (_history[i].Before is { } before)
+            {
+                keys.Add(_history[i].Path, before);
+            }
+        }
+
+        foreach (var path in keys.Keys.Where(path => !path.StartsWith(prefix, StringComparison.Ordinal)).ToArray())
+        {
+            keys.Remove(path);
+        }
+
+        return keys;
+    }
+
     public static bool IsWithin(string path, string from, string end) =>
         string.CompareOrdinal(path, from) >= 0 && string.CompareOrdinal(path, end) < 0;
 
@@ -102,7 +123,8 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
         return true;
     }
 
-    public void Put(PutRequest put, long revision)
+    /// <param name="flags">Consul's flags. They are stored as the version, which the etcd client never reads.</param>
+    public void Put(PutRequest put, long revision, long flags = 0)
     {
         var path = put.Key.ToStringUtf8();
         var before = Find(path);
@@ -110,15 +132,16 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
         {
             Key = put.Key,
             Value = put.Value,
-            Lease = put.Lease,
+            Lease = put.IgnoreLease ? before?.Lease ?? 0 : put.Lease,
+            Version = flags,
             CreateRevision = before?.CreateRevision ?? revision,
             ModRevision = revision,
         };
         _keys[path] = after;
         DetachFromLease(path, before);
-        if (put.Lease != 0)
+        if (after.Lease != 0)
         {
-            Leases[put.Lease].Keys.Add(path);
+            Leases[after.Lease].Keys.Add(path);
         }
 
         RecordChange(new(path, before, after, revision, Cause));

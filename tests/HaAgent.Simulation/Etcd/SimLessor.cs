@@ -20,13 +20,14 @@ internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom r
 
     /// <summary>
     /// Starts tracking all leases when this member becomes the Raft leader. A new leader does not know of earlier
-    /// renewals, so it gives each lease its full TTL plus an election timeout.
+    /// renewals, so it gives each lease its full TTL. etcd adds an election timeout.
     /// </summary>
     public void Promote()
     {
+        var extension = cluster.IsConsul ? TimeSpan.Zero : SimRaft.ElectionTimeout;
         foreach (var (id, lease) in cluster.Keyspace.Leases)
         {
-            _leases[id] = new(lease.Ttl, ComputeExpiry(lease.Ttl) + SimRaft.ElectionTimeout.Ticks);
+            _leases[id] = new(lease.Ttl, ComputeExpiry(lease.Ttl) + extension.Ticks);
         }
     }
 

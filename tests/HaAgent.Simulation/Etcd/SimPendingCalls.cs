@@ -51,7 +51,7 @@ internal sealed class SimPendingCalls(SimEtcdMember self, SimEtcd cluster, SimRa
     {
         for (var i = _calls.Count - 1; i >= 0; i--)
         {
-            var (call, waited) = (_calls[i], cluster.World.Time.Now - _calls[i].ArrivedAt);
+            var (call, waited) = (_calls[i], cluster.World.Time.Now - _calls[i].ArrivedAt - _calls[i].MaxWait);
             if (call.IsClosedByClient)
             {
                 call.IsClosedByServer = true;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcdserverpb;
 using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
 using HaAgent.Simulation.Kernel;
 using Mvccpb;
 
@@ -69,11 +70,25 @@ internal sealed class SimRaftLog
         }
     }
 
+    /// <summary>Replaces the state, and starts an empty log.</summary>
     public void Restore(SimEtcdSnapshot snapshot)
+    {
+        _committed.Clear();
+        Load(snapshot);
+    }
+
+    /// <summary>Replaces the state, and continues the log.</summary>
+    public void AppendRestore(SimEtcdSnapshot snapshot)
+    {
+        var command = new SimCommand(SimCommandKind.Transaction, null, new(KeyChangeCause.Rollback, ""));
+        _committed.Add((command, new(GrpcStatus.Ok, null, snapshot.Revision)));
+        Load(snapshot);
+    }
+
+    private void Load(SimEtcdSnapshot snapshot)
     {
         var before = Keyspace;
         (Keyspace, _machine) = CreateEmptyState();
-        _committed.Clear();
         _proposed.Clear();
         Keyspace.Load(snapshot);
         foreach (var path in before.Keys.Concat(Keyspace.Keys).Select(key => key.Key.ToStringUtf8()).Distinct())

@@ -23,7 +23,7 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
         switch (command.Kind)
         {
             case SimCommandKind.Transaction:
-                return Transact((TxnRequest)command.Request!);
+                return Transact((TxnRequest)command.Request!, command.Call);
             case SimCommandKind.Grant:
                 return Grant(command.Lease, Math.Max(((LeaseGrantRequest)command.Request!).TTL, MinTtlSeconds));
             case SimCommandKind.Revoke:
@@ -57,7 +57,7 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
         return Success(new LeaseGrantResponse { ID = id, TTL = ttl });
     }
 
-    private SimCommandResult Transact(TxnRequest transaction)
+    private SimCommandResult Transact(TxnRequest transaction, SimCall? call)
     {
         // etcd rejects a transaction that has a put in either branch.
         if (RefusesWrites && HasPut(transaction))
@@ -65,7 +65,8 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
             return NoSpace();
         }
 
-        return Run(transaction, keyspace.Revision + 1) is { } response ? Success(response) : LeaseNotFound();
+        var response = call?.TryTransact(keyspace) ?? Run(transaction, keyspace.Revision + 1);
+        return response is null ? LeaseNotFound() : Success(response);
     }
 
     /// <summary>

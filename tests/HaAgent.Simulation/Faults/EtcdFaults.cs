@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 
@@ -183,10 +184,34 @@ internal static class EtcdFaults
             return null;
         }
 
+        if (context.Cluster.Consul is { } consul)
+        {
+            return DestroySession(context, consul, context.Cluster.Leader);
+        }
+
         context.Exemptions.AllowTwoWriters();
         context.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader");
         context.RecordHit("lease revoked early");
         return new("the leader's", TimeSpan.Zero);
+    }
+
+    /// <summary>
+    /// Destroys the leader's session, in most cases by stopping its Consul agent, so that the leader cannot notice it.
+    /// Unlike on etcd, there must still be only one writer.
+    /// </summary>
+    private static ActiveFault DestroySession(FaultContext context, SimConsul consul, string leader)
+    {
+        context.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader");
+        context.RecordHit("lease revoked early");
+        if (context.Random.NextBool(0.3))
+        {
+            return new("the leader's", TimeSpan.Zero);
+        }
+
+        consul.StopAgent(leader);
+        return new($"the Consul agent of {leader} leaves", context.PickOutageDuration(), () =>
+            consul.StartAgent(leader)
+        );
     }
 
     private static ActiveFault LoseReply(FaultContext context)

@@ -65,7 +65,10 @@ internal sealed class HistoryBatch
     public TimeSpan Simulated => new(_simulatedTicks);
     public TimeSpan Elapsed { get; private set; }
 
-    /// <summary>Runs the histories for consecutive seeds.</summary>
+    /// <summary>The difference between one seed and the next.</summary>
+    public ulong SeedStep { get; init; } = 1;
+
+    /// <summary>Runs the histories for ascending seeds.</summary>
     /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
     /// <param name="invariants">The ids of the invariants whose violation counts as a failure, or null for all.</param>
     public void Run(
@@ -100,7 +103,7 @@ internal sealed class HistoryBatch
         while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
         {
             var trace = new DecisionTrace();
-            var (result, history) = HistoryResult.Run(firstSeed + (ulong)i, prepared =>
+            var (result, history) = HistoryResult.Run(firstSeed + ((ulong)i * SeedStep), prepared =>
                 prepared.Cluster.IterationCompleted += (node, status) =>
                     trace.Add(prepared.World.Time.Now, node.Name, status)
             );

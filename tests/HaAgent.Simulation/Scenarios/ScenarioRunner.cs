@@ -156,7 +156,7 @@ internal sealed partial class ScenarioRunner
             ["no", "pg_rewind"] => plan with { UsePgRewind = false },
             ["no", "data", "removal"] => plan with { MayRemoveData = false },
             ["fast", "profile"] => plan.WithFastProfile(),
-            ["Consul", "leases"] => plan with { HasConsulLeases = true },
+            ["Consul"] => plan with { HasConsul = true },
             ["failsafe", "mode"] => plan with { Failsafe = true },
             ["synchronous"] => plan with { SyncMode = "on" },
             ["strict", "synchronous"] => plan with { SyncMode = "on", IsStrict = true },

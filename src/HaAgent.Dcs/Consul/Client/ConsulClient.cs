@@ -16,7 +16,9 @@ internal sealed class ConsulClient(ConsulOptions options, TimeProvider clock) : 
     private const int MaxResponseBytes = 64 << 20;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly HttpClient _http = new(DcsHttpHandler.Create(ConnectTimeout, options.Tls))
+    private readonly HttpClient _http = new(
+        options.CreateHandler?.Invoke() ?? DcsHttpHandler.Create(ConnectTimeout, options.Tls)
+    )
     {
         Timeout = Timeout.InfiniteTimeSpan,
         MaxResponseContentBufferSize = MaxResponseBytes,

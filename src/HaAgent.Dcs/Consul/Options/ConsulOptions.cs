@@ -45,6 +45,9 @@ public sealed record ConsulOptions
     /// <summary>The TLS settings; null for plaintext connections.</summary>
     internal SslClientAuthenticationOptions? Tls { get; init; }
 
+    /// <summary>Creates the handler that sends the requests; null to use sockets. The simulator sets it.</summary>
+    internal Func<HttpMessageHandler>? CreateHandler { get; init; }
+
     /// <summary>Reads the <c>consul</c> section.</summary>
     /// <param name="section">The content of the section.</param>
     /// <param name="scope">The cluster name.</param>

@@ -1,0 +1,100 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Google.Protobuf;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Simulation.Etcd;
+using HaAgent.Simulation.Kernel;
+
+namespace HaAgent.Simulation.Consul;
+
+/// <summary>A response of Consul's HTTP API.</summary>
+/// <param name="Index">The value of the <c>X-Consul-Index</c> header, or null.</param>
+internal sealed record SimConsulResponse(HttpStatusCode Status, byte[] Body, long? Index = null)
+{
+    public static readonly SimConsulResponse NotFound = new(HttpStatusCode.NotFound, []);
+
+    public static SimConsulResponse Json<T>(T value, JsonTypeInfo<T> type) =>
+        new(HttpStatusCode.OK, JsonSerializer.SerializeToUtf8Bytes(value, type));
+
+    public static SimConsulResponse Error(string text) =>
+        new(HttpStatusCode.InternalServerError, Encoding.UTF8.GetBytes(text));
+
+    public HttpResponseMessage ToMessage()
+    {
+        var message = new HttpResponseMessage(Status) { Content = new ByteArrayContent(Body) };
+        if (Index is { } index)
+        {
+            message.Headers.TryAddWithoutValidation("X-Consul-Index", index.ToString(CultureInfo.InvariantCulture));
+        }
+
+        return message;
+    }
+}
+
+/// <summary>An HTTP request that a Consul agent has forwarded to a server.</summary>
+/// <param name="request">The corresponding request of etcd. Faults select a call by its type.</param>
+internal abstract class SimConsulCall(SimProcess caller, IMessage request) : SimCall(caller, request, token: null)
+{
+    // HttpClient does not return to its caller's context. Its continuations stay on the simulator's thread only if this
+    // task is completed outside of an event loop.
+    private readonly TaskCompletionSource<HttpResponseMessage> _response = new();
+
+    /// <summary>Raised once when the call ends, with whether the server has completed it.</summary>
+    public event Action<bool>? Closed;
+
+    public Task<HttpResponseMessage> Response => _response.Task;
+
+    public override void Receive(int sequence, GrpcStatus status, IMessage? message)
+    {
+        if (TryClose(hasSucceeded: message is not null))
+        {
+            var response = message is null ? SimConsulResponse.Error(Describe(status)) : BuildResponse(message);
+            _response.SetResult(response.ToMessage());
+        }
+    }
+
+    /// <summary>Ends the call without a response. The servers may still apply it.</summary>
+    public void Abort(Exception exception) => Caller.After(TimeSpan.Zero, () =>
+        {
+            if (TryClose(hasSucceeded: false))
+            {
+                _response.SetException(exception);
+            }
+        });
+
+    protected abstract SimConsulResponse BuildResponse(IMessage result);
+
+    private static string Describe(GrpcStatus status) =>
+        status.Message switch
+        {
+            "connection refused" => "rpc error getting client: failed to get conn: connection refused",
+            "connection reset by peer" => "rpc error making call: EOF",
+            "raft proposal dropped" or "etcdserver: no leader" => "rpc error making call: No cluster leader",
+            _ => "rpc error making call: leadership lost while committing log",
+        };
+
+    private bool TryClose(bool hasSucceeded)
+    {
+        if (IsClosedByClient)
+        {
+            return false;
+        }
+
+        IsClosedByClient = true;
+        Closed?.Invoke(hasSucceeded);
+        return true;
+    }
+}
+
+/// <summary>A call that the servers handle as etcd does, so that only its response needs to be translated.</summary>
+internal sealed class SimTranslatedCall(
+    SimProcess caller,
+    IMessage request,
+    Func<IMessage, SimConsulResponse> translate
+) : SimConsulCall(caller, request)
+{
+    protected override SimConsulResponse BuildResponse(IMessage result) => translate(result);
+}
