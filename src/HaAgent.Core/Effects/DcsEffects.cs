@@ -347,7 +347,9 @@ internal sealed class DcsEffects(
             EffectsLog.LeaseNotReleased(loop.Logger, GetLogLevel(outcome), outcome.Describe());
         }
 
-        if (outcome == WriteOutcome.Unknown)
+        // A key with this node's name remains if its lease may belong to another agent.
+        var isKeyLeft = dcs.Latest is DcsReading.Available { Cluster: var cluster } && cluster.LeaderName == view.Self;
+        if (outcome == WriteOutcome.Unknown || isKeyLeft)
         {
             // Back off, because the same rule may fire again immediately.
             await Task.Delay(RetryDelay, loop.Clock);
