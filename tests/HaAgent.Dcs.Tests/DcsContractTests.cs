@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Threading;
 using HaAgent.Dcs.Contracts;
@@ -61,6 +62,18 @@ public abstract class DcsContractTests
             }
 
             Assert.True(thrown >= 2);
+        });
+
+    [Fact]
+    public Task DoesNotWrite_WhenWriteAuthorityHasEnded() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+            await a.AcquireAsync(Deadline, Cancellation);
+            var deadline = new WriteAuthority.None().FenceAt;
+            var outcome = await a.WriteIfLeaderAsync(DcsRecord.Config, "{}", DcsVersion.Absent, deadline, Cancellation);
+            Assert.Equal(WriteOutcome.Unknown, outcome);
+            Assert.Null((await ReadFreshAsync(a)).Config);
         });
 
     [Fact]

@@ -100,8 +100,11 @@ public abstract record WriteAuthority
     /// <summary>The server must not accept writes.</summary>
     public sealed record None : WriteAuthority
     {
-        public override Instant Until => new(long.MinValue);
-        public override Instant FenceAt => new(long.MinValue);
-        public override Instant GuardAt => new(long.MinValue);
+        // Not the smallest instant: the time left until that would overflow and become positive.
+        private static readonly Instant LongAgo = Instant.Zero - TimeSpan.FromDays(1);
+
+        public override Instant Until => LongAgo;
+        public override Instant FenceAt => LongAgo;
+        public override Instant GuardAt => LongAgo;
     }
 }
