@@ -34,6 +34,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// <summary>How long a server without client backends may take to finish its shutdown checkpoint.</summary>
     private static readonly TimeSpan ShutdownCheckpointTimeout = TimeSpan.FromSeconds(60);
 
+    private static readonly TimeSpan WalSenderGrace = TimeSpan.FromSeconds(3);
+
     /// <summary>How long to wait for killed processes to exit before they are considered blocked on the disk.</summary>
     private static readonly TimeSpan KilledExitTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -65,9 +67,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
             // No client backend can start any more, so the rest of the shutdown does not need the lease guard.
             guard.TryDisarm(requireNoServerProcesses: false);
             if (
-                await HasExitedByAsync(
-                    Instant.Now(clock) + (checkpointTimeout ?? ShutdownCheckpointTimeout),
-                    cancellationToken
+                await WaitUntilAsync(Instant.Now(clock) + (checkpointTimeout ?? ShutdownCheckpointTimeout), limit =>
+                    WaitForShutdownAsync(limit, cancellationToken)
                 )
             )
             {
@@ -104,6 +105,25 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
 
     /// <summary>Goes directly to the last step, SIGKILL, and does not wait for the result.</summary>
     public void Kill() => Kills.Measure(postgres.Kill, clock);
+
+    /// <summary>
+    /// Waits for the postmaster to exit. An unreachable standby would delay that by <c>wal_sender_timeout</c>, during
+    /// which this member could neither lead again nor report its WAL position.
+    /// </summary>
+    private async Task<bool> WaitForShutdownAsync(Instant limit, CancellationToken cancellationToken)
+    {
+        while (!await HasExitedByAsync(Instant.Min(limit, Instant.Now(clock) + WalSenderGrace), cancellationToken))
+        {
+            if (Instant.Now(clock) >= limit)
+            {
+                return false;
+            }
+
+            await postgres.TerminateHungWalSendersAsync(keepLast: false, cancellationToken);
+        }
+
+        return true;
+    }
 
     private void LogKill(bool hadTimeToStop, TimeSpan elapsed)
     {

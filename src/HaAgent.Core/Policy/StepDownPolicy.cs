@@ -129,7 +129,8 @@ internal static class StepDownPolicy
 
         // Do not wait if the cluster may need this standby in order to get a primary.
         var recurrences = CountRecurrences(view);
-        var delaysFailover = IsAwaitingPromotion(view) || (view.IsLeaderless() && view.Sql() is null);
+        var delaysFailover =
+            IsAwaitingPromotion(view) || (view.IsLeaderless() && view.Sql() is null && !view.IsPrimary());
         return delaysFailover && recurrences == 0
             ? TimeSpan.Zero
             : timeout * (1 << Math.Clamp(recurrences - MaxRecurrences, 0, MaxDoublings));

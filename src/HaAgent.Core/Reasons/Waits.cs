@@ -58,7 +58,7 @@ internal static class Waits
 
     public static readonly WaitEnd.Operator StrictMode = new(
         "Strict synchronous mode has no standby",
-        "A commit would exist on one server only, which synchronous_mode_strict forbids",
+        "A commit would exist on one server only, which synchronous_mode_strict forbids. If only the primary is cut off from the standbys, stopping its agent lets them take over",
         "start a standby, or allow unreplicated commits with",
         "haagentctl edit-config CLUSTER -s synchronous_mode_strict=false"
     );

@@ -212,7 +212,7 @@ internal static class WriteFaultRules
         if (view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
         {
             return view.Job is null
-                ? new StartJob(new JobSpec.Stop("completing a shutdown"), ReasonId.CompletingShutdown)
+                ? new StartJob(new JobSpec.StopForRestart(Checkpoint: false), ReasonId.CompletingShutdown)
                 : null;
         }
 

@@ -153,8 +153,11 @@ public class WriteProbeTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.WaitTimeout, async () =>
-            (await b.ProbeAsync()).IsStreaming
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.WaitTimeout,
+            async () => (await b.ProbeAsync()).IsStreaming,
+            TestServer.Cancellation
         );
         foreach (var title in (string[])[": walreceiver", ": startup"])
         {

@@ -1,6 +1,5 @@
 using HaAgent.Guard.Deadlines;
 using HaAgent.Simulation.Cluster;
-using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Checkers;
 
@@ -43,17 +42,7 @@ internal sealed class PromotionChecker(
     }
 
     private bool HoldsLockOrIsExempt(SimNode node) =>
-        cluster.Leader == node.Name
-        || exemptions.IsLockUnreliable
-        || cluster.IsBootstrapping
-        || WasSessionDestroyed(node);
-
-    /// <summary>On Consul, the last renewal keeps the other members out until the lease ends, as S2 checks.</summary>
-    private bool WasSessionDestroyed(SimNode node) =>
-        cluster.Plan.HasConsul
-        && cluster.Etcd.Keyspace.History.LastOrDefault(change => change.Path == SimCluster.Prefix + "leader")
-            is { Cause.Kind: KeyChangeCause.EarlyRevoke, Before: { } key }
-        && key.Value.ToStringUtf8() == node.Name;
+        cluster.Leader == node.Name || exemptions.IsLockUnreliable || cluster.IsBootstrapping;
 
     private bool IsGuardDue(SimNode node)
     {

@@ -131,7 +131,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.RespondToPermissionRequest>(PermissionDenied),
         .. Kinds<Decision.PollPeers>(WriteFaultPollingCandidates),
         .. Kinds<Decision.Fence>(WriteFaultTimedOut, RestartingHungServer),
-        .. Kinds<JobSpec.Stop>(CompletingShutdown),
+        .. Kinds<JobSpec.StopForRestart>(CompletingShutdown),
         .. Kinds<Decision.KillServer>(ShutdownHangs),
         .. Kinds<Decision.ReleaseLock>(SteppedDown, KilledProcessesRemain),
         .. Kinds<Decision.Exit>(KilledProcessesRemain),

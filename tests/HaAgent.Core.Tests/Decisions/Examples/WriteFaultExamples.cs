@@ -144,7 +144,7 @@ internal static class WriteFaultExamples
             "The WAL receiver of the candidate with the most WAL hangs",
             Candidate().WithWriteFault(WriteFault.RecoveryHung).WithPeer("c", Position - 8)
         ),
-        Expect<JobSpec.Stop>(
+        Expect<JobSpec.StopForRestart>(
             ReasonId.CompletingShutdown,
             "A smart shutdown of the primary waits for a client",
             Given.Primary().WithWriteFault(WriteFault.ShuttingDown, seconds: 3)
