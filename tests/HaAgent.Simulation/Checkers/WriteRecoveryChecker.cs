@@ -40,10 +40,10 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// <summary>The longest outage that is allowed after the last fault.</summary>
     /// <remarks>
     /// One timeout detects the failure of the leader. An impaired standby can cost a second one, for example while
-    /// the election yields to a better candidate that cannot reach the DCS.
+    /// the election yields to a better candidate that cannot reach the DCS. So can failsafe promises.
     /// </remarks>
     public TimeSpan Bound =>
-        ((HasImpairedStandby() ? 2 : 1) * Timeout)
+        ((1 + (HasImpairedStandby() ? 1 : 0) + (MayHavePromises ? 1 : 0)) * Timeout)
         + TimeSpan.FromSeconds(cluster.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
 
     /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
@@ -87,7 +87,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
         var elapsed = Now - _sampledAt;
         _sampledAt = Now;
         RecordPrimary();
-        if (!_isChecking || IsServing || IsWaitingForPostgres())
+        if (!_isChecking || IsServing || IsWaitingForPostgres() || IsStrictPrimaryIsolated())
         {
             return;
         }
@@ -124,6 +124,16 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     private bool CanBePolled(SimNode node) =>
         node.Host.AcceptsRestRequests
         && cluster.Nodes.Where(IsHealthy).All(peer => cluster.World.Network.AreConnected(peer.Name, node.Name));
+
+    private bool MayHavePromises =>
+        cluster.IsFailsafe && _lastPrimary is { } primary && !cluster.Etcd.IsQuorumReachableFrom(primary.Name);
+
+    /// <summary>An operator must decide, because the primary cannot know whether the others are connected.</summary>
+    private bool IsStrictPrimaryIsolated() =>
+        IsStrict
+        && cluster.LeaderNode is { Server.Instance: { IsInRecovery: false, CanServeNewConnections: true } } leader
+        && IsHealthy(leader)
+        && !GetConnectedPeers(leader).Any(IsHealthy);
 
     private bool IsStrict => cluster.Synchronous is { Mode: not "off", IsStrict: true };
 
