@@ -51,15 +51,13 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             : await Task.Run(() => RunFullRoundAsync(deadline));
 
         // While the probe's own write is pending, the disk explains why a process is blocked.
-        return
-            result.Server is WriteFault.None or WriteFault.ShuttingDown
-            && _diskCheck is null
-            && await IsRecoveryHungAsync()
-            ? result with
-            {
-                Server = WriteFault.RecoveryHung,
-            }
-            : result;
+        var isExplained = result.Server.IsHang() || _diskCheck is not null;
+        if (!isExplained && await IsRecoveryHungAsync())
+        {
+            return result with { Server = WriteFault.RecoveryHung };
+        }
+
+        return result;
     }
 
     public void Dispose()
@@ -172,8 +170,11 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         var childTicks = ProcScan.GetExitedChildrenCpuTicks(pid);
         var loginCheck = _connection.CheckAsync(monitor.PidFile, deadline);
         await TaskWait.WaitForAnyAsync(context.Clock, (deadline - context.Now) / 4, CancellationToken.None, loginCheck);
-        var isOnlyLoginDelayed =
-            !loginCheck.IsCompleted && await RespondsWithoutLoginAsync(pid, _childrenBeforeLogin, deadline);
+        var hasAnsweredPing =
+            !loginCheck.IsCompleted
+            && monitor.PidFile is { } pidFile
+            && await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(deadline - context.Now));
+        var areBackendsBlocked = hasAnsweredPing && await AreBackendsBlockedAsync(pid, _childrenBeforeLogin, deadline);
         var outcome = await loginCheck;
         if (context.Postmaster.Process != process)
         {
@@ -184,9 +185,10 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         {
             // A postmaster that reaps backends is working through a flood of connections.
             var hasReaped = ProcScan.GetExitedChildrenCpuTicks(pid) != childTicks;
-            return isOnlyLoginDelayed || hasReaped || IsLoginWaitingForCpu(pid, _childrenBeforeLogin)
-                ? WriteFault.None
-                : WriteFault.NoResponse;
+            var isWorking = hasAnsweredPing
+                ? !areBackendsBlocked
+                : hasReaped || IsLoginWaitingForCpu(pid, _childrenBeforeLogin);
+            return isWorking ? WriteFault.None : WriteFault.NoResponse;
         }
 
         _childrenBeforeLogin = null;
@@ -204,32 +206,15 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     }
 
     /// <summary>
-    /// Returns whether the server works although the probe's login is pending. The login then waits for something that
-    /// a restart must not end, such as a lock on a system catalog or an authentication server.
+    /// Returns whether a pending login waits for a lightweight lock that blocks the open sessions too. Otherwise it
+    /// waits for something that a restart must not end, such as a lock on a catalog or an authentication server.
     /// </summary>
-    private async Task<bool> RespondsWithoutLoginAsync(
-        int postmasterPid,
-        List<int> childrenBeforeLogin,
-        Instant deadline
-    )
+    private async Task<bool> AreBackendsBlockedAsync(int postmasterPid, List<int> childrenBeforeLogin, Instant deadline)
     {
-        if (
-            monitor.PidFile is not { } pidFile
-            || !await _ping.SendAsync(pidFile, TaskWait.ClampTimeout(deadline - context.Now))
-        )
-        {
-            return false;
-        }
-
-        // If a hung process holds a lightweight lock, all new backends wait for it, and so do the open sessions.
-        var newBackends = ProcScan
-            .ListChildren(postmasterPid)
-            .Except(childrenBeforeLogin)
-            .Where(child => ProcScan.GetTitle(child).Length > 0)
-            .ToList();
-        var areAllBlocked = newBackends.Count > 0 && newBackends.TrueForAll(ProcScan.IsWaitingForSemaphore);
-        return !areAllBlocked
-            || (await monitor.ProbeAsync(deadline, CancellationToken.None)).Sql is SqlReading.Answered;
+        // The kernel lists the oldest child first. A later one may not have reached the lock yet.
+        var login = ProcScan.ListChildren(postmasterPid).Except(childrenBeforeLogin).FirstOrDefault();
+        return ProcScan.IsWaitingForSemaphore(login)
+            && (await monitor.ProbeAsync(deadline, CancellationToken.None)).Sql is not SqlReading.Answered;
     }
 
     /// <summary>Returns whether the postmaster or one of its new backends is runnable.</summary>

@@ -21,8 +21,8 @@ internal sealed record ConnectionOutcome(
 
 /// <summary>Checks that the local server responds to a new connection. Calls must not overlap.</summary>
 /// <remarks>
-/// An attempt has no timeout, and only one runs at a time. A backend that waits for a lock does not notice that its
-/// client has left, so abandoned attempts would use up the server's connections.
+/// An attempt has a long timeout, and only one runs at a time. A backend that waits for a lock does not notice that
+/// its client has left, so abandoned attempts would use up the server's connections.
 /// </remarks>
 internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvider clock) : IDisposable
 {

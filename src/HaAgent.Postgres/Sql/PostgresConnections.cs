@@ -32,6 +32,8 @@ internal sealed class PostgresConnections(
     public const string ProbeApplicationName = "Patroni heartbeat";
 
     private const int ConnectTimeoutSeconds = 3;
+    private const int ProbeLoginTimeoutSeconds = 30;
+    private const string ProbeLockTimeoutOption = " -c lock_timeout=100";
     private const int RemoteStatementTimeoutMs = 10_000;
 
     /// <summary>The configuration from which data sources are created now. A reload replaces the object.</summary>
@@ -56,8 +58,7 @@ internal sealed class PostgresConnections(
         );
 
     /// <summary>
-    /// Like <see cref="CreateLocalSource"/>, but connecting has no time limit, and a statement that waits for a lock
-    /// fails early enough for the probe to keep its connection.
+    /// Like <see cref="CreateLocalSource"/>, but a login may take long, and a wait for a lock fails almost at once.
     /// </summary>
     public NpgsqlDataSource CreateProbeSource(
         Control.PostmasterPidFile? pidFile,
@@ -66,9 +67,28 @@ internal sealed class PostgresConnections(
     )
     {
         var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database: null);
-        builder.Options += " -c lock_timeout=500";
-        builder.Timeout = 0;
+        builder.Options += ProbeLockTimeoutOption;
+        builder.Timeout = ProbeLoginTimeoutSeconds;
         return Build(builder, configuration().Local.Superuser);
+    }
+
+    /// <summary>
+    /// Returns the source for one probe over a replication connection. It uses <c>template1</c> if a system catalog of
+    /// the configured database is locked. A standby that has replayed such a lock keeps it until its promotion.
+    /// </summary>
+    public SessionSource GetProbeWalSenderSource(
+        Control.PostmasterPidFile? pidFile,
+        string applicationName,
+        int statementTimeoutMs
+    )
+    {
+        return GetSource(database: null) with
+        {
+            GetFallback = e => e.SqlState == PostgresErrorCodes.LockNotAvailable ? GetSource("template1") : null,
+        };
+
+        SessionSource GetSource(string? database) =>
+            GetWalSenderSource(pidFile, applicationName, statementTimeoutMs, database, ProbeLockTimeoutOption);
     }
 
     /// <summary>
@@ -97,11 +117,13 @@ internal sealed class PostgresConnections(
         Control.PostmasterPidFile? pidFile,
         string applicationName,
         int statementTimeoutMs,
-        string? database = null
+        string? database = null,
+        string extraOptions = ""
     ) =>
         new(() =>
         {
             var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database);
+            builder.Options += extraOptions;
             builder["Replication Mode"] = "Logical";
             return Build(builder, configuration().Local.Superuser);
         })

@@ -14,8 +14,8 @@ namespace HaAgent.Postgres.Sql;
 /// <remarks>
 /// A probe returns by its deadline even if the server hangs. A connection whose query misses the deadline is abandoned
 /// and closed in the background. An unfinished login is kept for the next probe: it may be waiting for a lock, and
-/// would occupy a connection even if it were abandoned. If all ordinary connections are in use, the probe uses a
-/// replication connection.
+/// would occupy a connection even if it were abandoned. If all ordinary connections are in use, or a system catalog is
+/// locked, the probe uses a replication connection.
 /// </remarks>
 internal sealed class PostgresProbe(
     PostgresConnections connections,
@@ -118,7 +118,7 @@ internal sealed class PostgresProbe(
             Abandon(session);
             return (new SqlReading.Rejecting(queriedAt), 0);
         }
-        catch (PostgresException e) when (e.SqlState is QueryCanceledState or PostgresErrorCodes.LockNotAvailable)
+        catch (PostgresException e) when (e.SqlState == QueryCanceledState)
         {
             // The statement timed out, but the connection is still usable.
             return (new SqlReading.Unknown(e.MessageText), 0);
@@ -163,18 +163,18 @@ internal sealed class PostgresProbe(
         try
         {
             session.Command ??= await session.PrepareAsync(timeout);
+            return await SqlSession.ReadRowsAsync(session.Command, timeout);
         }
-        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.TooManyConnections)
+        catch (PostgresException e)
+            when (e.SqlState is PostgresErrorCodes.TooManyConnections or PostgresErrorCodes.LockNotAvailable)
         {
             // The replication connection is not kept open, because a replica may need its WAL sender. The next probe
             // tries an ordinary connection again.
             Abandon(session);
-            var source = connections.GetWalSenderSource(pidFile, ApplicationName, StatementTimeoutMs);
+            var source = connections.GetProbeWalSenderSource(pidFile, ApplicationName, StatementTimeoutMs);
             await using var walSender = await SqlSession.OpenAsync(source, clock, remaining, timeout);
             return await walSender.QueryAsync(PostgresQueries.Probe);
         }
-
-        return await SqlSession.ReadRowsAsync(session.Command, timeout);
     }
 
     private void Abandon() => Abandon(_session);

@@ -22,7 +22,7 @@ internal sealed class ReplayTimelineQuery(PostgresConnections connections, TimeP
         CancellationToken cancellationToken
     )
     {
-        var source = connections.GetWalSenderSource(
+        var source = connections.GetProbeWalSenderSource(
             pidFile,
             PostgresConnections.ApplicationName,
             statementTimeoutMs: 0

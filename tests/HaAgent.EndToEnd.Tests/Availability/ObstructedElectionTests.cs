@@ -3,6 +3,7 @@ using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
+using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Availability;
 
@@ -62,6 +63,30 @@ public class ObstructedElectionTests : WriteGapTestBase
 
         Assert.NotSame(hung, await AssertLeaderHasAllRowsAsync(writer));
         await Cluster.WaitUntilStreamingAsync(hung, LongTimeout);
+    }
+
+    [Fact]
+    public async Task ElectsLeader_WhenStandbyHasReplayedCatalogLock()
+    {
+        var former = await StartAsync(
+            new()
+            {
+                Nodes = 2,
+                UseWitness = false,
+                DcsOverrides = new() { ["synchronous_mode"] = true },
+            }
+        );
+        await WaitForSyncStandbysAsync(1);
+        await using var holder = await former.ConnectAsync();
+        await using var takeLock = new NpgsqlCommand(
+            "BEGIN; LOCK pg_class; SELECT pg_switch_wal()::text, pg_sleep(1)::text",
+            holder
+        );
+        await takeLock.ExecuteNonQueryAsync(TestContext.Current.CancellationToken);
+
+        await former.KillHostAsync();
+
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: former);
     }
 
     [Fact]

@@ -105,6 +105,7 @@ public class WriteProbeTests
     }
 
     [Theory]
+    [Slow]
     [InlineData("pg_class")]
     [InlineData("pg_authid")]
     public async Task SucceedsWithoutUsingUpConnections_WhileLoginsWaitForCatalogLock(string catalog)
