@@ -60,6 +60,12 @@ public abstract record PeerResponse
         public bool HasWriteFault { get; init; }
 
         /// <summary>
+        /// Whether the member reaches the DCS, and stays out of the election because of a failsafe promise. Always
+        /// false if the member runs Patroni.
+        /// </summary>
+        public bool IsBoundByPromise { get; init; }
+
+        /// <summary>
         /// The timeline of the last leader that the member knows of; null if the member runs Patroni.
         /// </summary>
         public Timeline? ClusterTimeline { get; init; }

@@ -29,6 +29,9 @@ public static class PeerStatusParser
     /// <summary>The JSON key in the <c>haagent</c> object that is present while the WAL receiver hangs.</summary>
     public const string WalReceiverHungKey = "wal_receiver_hung";
 
+    /// <summary>The JSON key for <see cref="PeerResponse.Answered.IsBoundByPromise"/>.</summary>
+    public const string BoundByPromiseKey = "bound_by_promise";
+
     /// <summary>Parses the response body.</summary>
     /// <remarks>
     /// A body that is not a JSON object is treated like a timeout, which proves nothing about the member. It must not
@@ -71,6 +74,7 @@ public static class PeerStatusParser
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
             IsWalReceiverHung = IsTrue(FindObject(root, "haagent"), WalReceiverHungKey),
+            IsBoundByPromise = IsTrue(FindObject(root, "haagent"), BoundByPromiseKey),
             ClusterTimeline = ReadClusterTimeline(root),
             HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(WriteFaultKey, out _) == true,
         };

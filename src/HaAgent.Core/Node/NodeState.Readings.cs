@@ -53,6 +53,7 @@ public sealed partial record NodeState
     {
         var health = view.IsRunning() ? WriteHealth : WriteHealth.WithoutPostmaster();
         health = health.WithKilledProcesses(view.IsKilled(), view.At);
+        health = Server.WasFenced ? health.WithRestartInProgress(view.At, view.Settings.UnwritableTimeout) : health;
         var wasRestarted =
             view.Postgres.Process is ServerProcess.Running running && running.Since > health.SteppingDownSince;
         var isIdle = view.Job is null && !Server.IsBeingFenced;
@@ -67,7 +68,7 @@ public sealed partial record NodeState
     /// Returns whether another member has had its chance to lead. After a failed promotion, that member must also have
     /// succeeded: two members that cannot be promoted would otherwise keep a third one from acquiring the lock.
     /// </summary>
-    private bool HasSuccessor(NodeView view) =>
+    private bool HasAnotherMemberLed(NodeView view) =>
         view.IsLeaderRunningPrimary() || (view.HasOtherLeader() && PromotionProgress.FailureCount == 0);
 
     private NodeState TrackCopyableSlots(NodeView view) =>
@@ -475,7 +476,7 @@ public sealed partial record NodeState
         {
             Dcs = state.Dcs.WithLeader(cluster, view.At),
             Peers = Peers.WithLeaderSeen(),
-            Leadership = HasSuccessor(view) ? Leadership.WithSuccessor() : Leadership,
+            Leadership = HasAnotherMemberLed(view) ? Leadership.WithSuccessor() : Leadership,
         };
         var (leaderTimeline, localTimeline) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
         var canCompare = leaderTimeline.IsKnown && (localTimeline.IsKnown || IsStartupOverdue(view));

@@ -130,12 +130,6 @@ internal static class FailsafePolicy
             return false;
         }
 
-        // The members may be able to reach the DCS, and their promises must not keep them from replacing this server.
-        if (StepDownPolicy.IsDue(view))
-        {
-            return false;
-        }
-
         var isBeingStopped = view.Guard.HasFired || view.State.Server.IsBeingFenced;
         return view.MayBeWritable() && !isBeingStopped && !view.HasOtherLeader();
     }

@@ -11,7 +11,7 @@ namespace HaAgent.Core.Policy;
 /// <remarks>See docs/adr/0038-write-probe.md and docs/adr/0058-every-wait-ends.md.</remarks>
 internal static class StepDownPolicy
 {
-    /// <summary>A restart in place is given up when the hang has returned this many times in a row.</summary>
+    /// <summary>When a hang has returned this many times in a row, any failover is preferred to a restart.</summary>
     private const int MaxRecurrences = 2;
 
     /// <summary>The backoff ends at 16 times <c>unwritable_timeout</c>.</summary>
@@ -56,14 +56,13 @@ internal static class StepDownPolicy
         }
 
         var delay = FindDelay(view);
-        if (view.State.WriteHealth.Fault.IsProcessHang() && delay is null or ReasonId.WriteFaultAwaitsTimeout)
+        var isActionPending = delay is null or ReasonId.WriteFaultAwaitsTimeout;
+        if (isActionPending && view.State.WriteHealth.Fault.EndsWithRestart())
         {
-            var reason = CreateReason(view, ReasonId.WriteFaultAwaitsRestart);
-            var mayFailOver = view.HoldsLock() && !PrefersRestart(view);
-            return reason with { Facts = reason.Facts with { Node = mayFailOver ? view.Self : NodeName.None } };
+            return CreateReason(view, ReasonId.WriteFaultAwaitsRestart);
         }
 
-        if (!view.HasValidAuthority() || view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
+        if (!view.HasValidAuthority())
         {
             return CreateReason(view, ReasonId.WriteProbeFailed);
         }
@@ -121,7 +120,12 @@ internal static class StepDownPolicy
     private static TimeSpan GetTimeout(NodeView view)
     {
         var (fault, timeout) = (view.State.WriteHealth.Fault, view.Settings.UnwritableTimeout);
-        if (!fault.IsProcessHang())
+        if (fault == WriteFault.ShuttingDown && view.HoldsLock())
+        {
+            return TimeSpan.Zero; // A shutdown cannot be canceled, so there is nothing to wait for.
+        }
+
+        if (!fault.EndsWithRestart())
         {
             // Do not wait if the server is already stopped and its start would hang.
             return fault == WriteFault.DiskHung && view.IsStoppedAndIdle() ? TimeSpan.Zero : timeout;

@@ -17,8 +17,6 @@ internal static class WriteFaultReasonText
                 $"{facts.Text}; there is no failover, because haagent.unwritable_timeout is off",
             (ReasonId.WriteFaultInPause, var facts) =>
                 $"{facts.Text}; there is no failover, because the cluster is paused",
-            (ReasonId.WriteFaultAwaitsRestart, { Node.IsNone: false } facts) =>
-                $"{facts.Text}; the agent fails over or restarts PostgreSQL if this lasts for {(int)facts.Remaining.TotalSeconds} s",
             (ReasonId.WriteFaultAwaitsRestart, var facts) =>
                 $"{facts.Text}; the agent restarts PostgreSQL if this lasts for {(int)facts.Remaining.TotalSeconds} s",
             (ReasonId.RestartingHungServer, var facts) => $"restarting PostgreSQL in place: {facts.Text}",

@@ -202,23 +202,22 @@ internal static class WriteFaultRules
 
     private static Decision? StopFaultyServer(NodeView view)
     {
-        // Without the DCS the server would not be started again, and its open sessions may still be working.
-        if (IsLeaderChangeInProgress(view) || view.IsDcsUnavailable())
+        if (!StepDownPolicy.IsDue(view) || IsLeaderChangeInProgress(view))
         {
             return null;
         }
 
-        // A shutdown cannot be canceled, so there is nothing to wait for.
+        // Without the DCS the server would not be started again, and its open sessions may still be working.
+        if (view.IsDcsUnavailable())
+        {
+            return view.HasValidAuthority() && view.MayBeWritable() ? FenceIfPromisesBlockFailover(view) : null;
+        }
+
         if (view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
         {
             return view.Job is null
                 ? new StartJob(new JobSpec.StopForRestart(Checkpoint: false), ReasonId.CompletingShutdown)
                 : null;
-        }
-
-        if (!StepDownPolicy.IsDue(view))
-        {
-            return null;
         }
 
         return view.HoldsLock() && !StepDownPolicy.PrefersRestart(view) ? FailOverOrRestart(view) : RestartIfHung(view);
@@ -238,20 +237,37 @@ internal static class WriteFaultRules
 
     private static Decision? FailOverOrRestart(NodeView view)
     {
-        // Do not wait for the poll. It is repeated for as long as the fault lasts, and would hold up the later rules.
         var peers = Candidates.GetSwitchoverTargets(view);
         if (!Candidates.AreFresh(view, peers, since: default))
         {
-            return view.State.Peers.PollingSince is null
-                ? new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates)
-                : null;
+            return StartPoll(view, peers);
         }
 
-        if (!StepDownPolicy.HasSuccessor(view, peers))
+        return StepDownPolicy.HasSuccessor(view, peers) ? FenceForFailover(view) : RestartIfHung(view);
+    }
+
+    private static Decision? FenceIfPromisesBlockFailover(NodeView view)
+    {
+        var peers = FailsafePolicy.GetOtherMembers(view);
+        if (!Candidates.AreFresh(view, peers, since: default))
         {
-            return RestartIfHung(view);
+            return StartPoll(view, peers);
         }
 
+        var couldTakeOver = Eligibility
+            .GetFreshResponses(view)
+            .Any(peer => peer.Answer is { IsBoundByPromise: true, HasWriteFault: false });
+        return couldTakeOver ? FenceForFailover(view) : null;
+    }
+
+    // Do not wait for the poll. It is repeated for as long as the fault lasts, and would hold up the later rules.
+    private static PollPeers? StartPoll(NodeView view, ImmutableArray<PeerAddress> peers) =>
+        view.State.Peers.PollingSince is null
+            ? new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates)
+            : null;
+
+    private static Fence FenceForFailover(NodeView view)
+    {
         var deadline = view.State.WriteHealth.Fault.IsHang()
             ? view.At
             : Instant.Min(view.At + CleanFenceTime, view.Authority.GuardAt);

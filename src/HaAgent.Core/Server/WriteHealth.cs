@@ -54,8 +54,8 @@ public sealed record WriteHealth
     public Instant? AwaitingExitSince { get; private init; }
 
     /// <summary>
-    /// When a hung server was last fenced, and how many times in a row the hang had returned soon after a restart. Null
-    /// if none was fenced.
+    /// When the last restart of a hung server ended, and how many times in a row the hang had returned soon after a
+    /// restart. Null if there was none.
     /// </summary>
     public (Instant At, int Recurrences)? LastHang { get; private init; }
 
@@ -63,6 +63,10 @@ public sealed record WriteHealth
     /// <param name="minUptime">A hang that begins later than this after the last one has ended is a new one.</param>
     internal int CountRecurrences(Instant now, TimeSpan minUptime) =>
         LastHang is { } last && now - FailingFor < last.At + minUptime ? last.Recurrences + 1 : 0;
+
+    /// <summary>Records that the restart is not over, so that crash recovery does not count as uptime.</summary>
+    internal WriteHealth WithRestartInProgress(Instant now, TimeSpan minUptime) =>
+        LastHang is { } last && now < last.At + minUptime ? this with { LastHang = (now, last.Recurrences) } : this;
 
     internal WriteHealth WithHangFenced(HungServerFenced fenced) =>
         this with

@@ -49,6 +49,10 @@ public static class WriteFaultExtensions
     public static bool IsProcessHang(this WriteFault fault) =>
         fault is WriteFault.NoResponse or WriteFault.WalStalled or WriteFault.RecoveryHung;
 
+    /// <summary>Returns whether the fault is in the running server, rather than in its disk.</summary>
+    public static bool EndsWithRestart(this WriteFault fault) =>
+        fault.IsProcessHang() || fault == WriteFault.ShuttingDown;
+
     /// <summary>Returns whether the fault keeps read-only clients from connecting too.</summary>
     public static bool BlocksConnections(this WriteFault fault) =>
         fault is WriteFault.NoResponse or WriteFault.ShuttingDown;

@@ -229,6 +229,7 @@ internal sealed class SimAgent
             IsStreaming = sql.IsStreaming,
             ClusterTimeline = status.ClusterTimeline,
             HasWriteFault = status.WriteFault != WriteFault.None,
+            IsBoundByPromise = status.Decision.Reason.Id == ReasonId.FailsafePromiseActive,
         };
     }
 

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Election;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Settings.Dynamic;
@@ -114,6 +115,11 @@ internal static class StatusDocument
         if (status.WriteFault != WriteFault.None)
         {
             extension[PeerStatusParser.WriteFaultKey] = status.WriteFault.ToLabel();
+        }
+
+        if (status.Decision.Reason.Id == ReasonId.FailsafePromiseActive)
+        {
+            extension[PeerStatusParser.BoundByPromiseKey] = true;
         }
 
         if (node.Sql is { IsWalReceiverHung: true })
