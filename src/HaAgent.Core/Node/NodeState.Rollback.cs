@@ -260,7 +260,9 @@ public sealed partial record NodeState
             return false;
         }
 
-        var hasAllUpstreamWal = sql.LatestEnd.IsKnown && sql.Position >= sql.LatestEnd;
+        // The upstream server of a cascading replica may itself be behind.
+        var hasAllUpstreamWal =
+            view.Settings.Tags.ReplicateFrom.IsNone && sql.LatestEnd.IsKnown && sql.Position >= sql.LatestEnd;
         return data.Record.HighestPosition.Timeline > sql.Timeline
             || (data.WalEndIfBehind is not null && hasAllUpstreamWal);
     }

@@ -389,10 +389,15 @@ internal static class Eligibility
             RemoteServerState.Standby => false,
 
             // A firewall or a proxy can refuse new connections to a server that still runs.
-            RemoteServerState.Stopped => wasPrimary
-                && isConnected
-                && view.State.WriteHealth.Fault != WriteFault.RecoveryHung,
+            RemoteServerState.Stopped => wasPrimary && HasWorkingWalReceiver(view, isConnected),
             _ => wasPrimary && (isConnected || isPeerConnected),
         };
     }
+
+    /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
+    private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
+        (isConnected && !view.State.WriteHealth.HasFault)
+        || GetFreshResponses(view)
+            .Where(peer => view.Cluster?.FindMember(peer.Name) is { RunsHaAgent: true })
+            .Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true, HasWriteFault: false });
 }

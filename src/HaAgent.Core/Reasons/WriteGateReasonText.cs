@@ -34,7 +34,7 @@ internal static class WriteGateReasonText
             (ReasonId.SyncStateUnproven, _) =>
                 "refusing to become primary without an election: /sync does not show that this node has every commit",
             (ReasonId.StillReceivingWal, _) =>
-                "refusing to become primary: the previous primary still runs, or a replica is still receiving WAL from it",
+                "refusing to become primary: the previous primary may still accept writes, or a replica is still receiving WAL from it",
             (ReasonId.NewerHistoryKept, var facts) =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is "
                     + "neither rewound nor removed",

@@ -33,7 +33,6 @@ public class HungWalReceiverElectionTests
 
     [Theory]
     [InlineData(RemoteServerState.Standby, ReplicationState.Streaming, ReasonId.AcquiringAsBestCandidate)]
-    [InlineData(RemoteServerState.Stopped, ReplicationState.None, ReasonId.AcquiringAsBestCandidate)]
     [InlineData(RemoteServerState.Stopped, ReplicationState.Streaming, ReasonId.StillReceivingWal)]
     [InlineData(RemoteServerState.Rejected, ReplicationState.None, ReasonId.StillReceivingWal)]
     [InlineData(RemoteServerState.Unreachable, ReplicationState.None, ReasonId.StillReceivingWal)]
@@ -52,6 +51,23 @@ public class HungWalReceiverElectionTests
         WithServer(Candidate("a", ReplicationState.None, isPeerHung: false), RemoteServerState.Primary)
             .WithPeer("c", Given.DefaultLsn.Value)
             .AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+
+    [Theory]
+    [InlineData(true, ReasonId.AcquiringAsBestCandidate)]
+    [InlineData(false, ReasonId.StillReceivingWal)]
+    public void TrustsRefusedConnection_UnlessWorkingReceiverStreams(bool isHung, ReasonId expected)
+    {
+        var given = WithServer(Candidate("a", ReplicationState.None, isPeerHung: false), RemoteServerState.Stopped)
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { RunsHaAgent = true })] })
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer =>
+                peer with
+                {
+                    IsStreaming = true,
+                    HasWriteFault = isHung,
+                }
+            );
+        Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
+    }
 
     [Fact]
     public void IgnoresOwnHungReceiver_WhenServerHasStopped() =>

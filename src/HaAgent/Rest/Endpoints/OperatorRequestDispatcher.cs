@@ -49,7 +49,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         {
             return HttpReply.Text(
                 503,
-                $"The HA loop is busy and has not evaluated the request within {acceptTimeout.Seconds} seconds. Nothing was done. Try again"
+                $"The HA loop is busy and has not evaluated the request within {acceptTimeout.TotalSeconds} seconds. Nothing was done. Try again"
             );
         }
 
