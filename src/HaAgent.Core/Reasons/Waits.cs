@@ -30,7 +30,7 @@ internal static class Waits
 
     public static readonly WaitEnd.Operator UnfencedPrimary = new(
         "The previous primary runs without its agent and lease guard",
-        "Nothing is left on that host to stop the server, so a promotion would create a second primary",
+        "Nothing is left on that host to stop the server, and it is a primary or does not report its role, so a promotion could create a second primary",
         "on the previous primary's host, stop PostgreSQL or run",
         "systemctl start haagent"
     );
@@ -113,14 +113,12 @@ internal static class Waits
             StartingAsPrimary => new WaitEnd.Deadline("primary_start_timeout"),
             SteppingDown => new WaitEnd.Deadline("3 s without progress"),
             WriteFaultAwaitsTimeout or WriteFaultAwaitsRestart or PromotionInProgress or PromotionAwaitsCheckpointer =>
-                new WaitEnd.Deadline("unwritable_timeout"),
+                new WaitEnd.Deadline("unwritable_timeout, with a backoff after repeated failures"),
 
             DcsUnavailable or AcquiringInitializeKey => new WaitEnd.Action("the DCS is read again"),
-            PeerIsAhead
-            or PeerHasHigherPriority
-            or YieldingToRequestedCandidate
-            or PrimaryStillAlive
-            or PeerIsPrimary => new WaitEnd.Action("the other member is polled until it leads or drops out"),
+            PeerIsAhead or PeerHasHigherPriority or YieldingToRequestedCandidate => new WaitEnd.Action(
+                "the other member is polled until it leads or drops out"
+            ),
             WaitingForLeader or ReinitAwaitsLeader or RewindNeeded or RewindAwaitsCheckpoint or CheckingDivergence =>
                 new WaitEnd.Action("the members with intact data elect and prepare a primary"),
             StartingAsReplica
@@ -128,13 +126,20 @@ internal static class Waits
             or StartTimedOutWithoutCandidate
             or ServerNotResponding
             or PositionUnknown
-            or WriteProbeFailed => new WaitEnd.Action("the server is probed, and stopped if it hangs"),
-            ReadingWalEnd or DirectoryUnreadable => new WaitEnd.Action("the data directory is read again"),
+            or WriteProbeFailed => new WaitEnd.Action(
+                "the server is probed, and restarted if it hangs; other members do not wait for a standby"
+            ),
+            PrimaryStillAlive or PeerIsPrimary => new WaitEnd.Action(
+                "that primary's agent acquires the lock or fences it"
+            ),
+            ReadingWalEnd or DirectoryUnreadable => new WaitEnd.Action(
+                "the data directory is read again, and the lock is released if that fails"
+            ),
             GuardStarting or GuardUnavailable => new WaitEnd.Action(
                 "the lease guard is started again, and another member may lead"
             ),
             GuardFired or KilledProcessesRemain or WaitingForServerExit => new WaitEnd.Action(
-                "the processes are terminated, and the lock is released"
+                "the processes are killed, and the lock is released even if they cannot exit"
             ),
             JobRunning => new WaitEnd.Action("the job finishes, times out or is canceled"),
             RuleFailed => new WaitEnd.Action("the rules are evaluated again"),
