@@ -207,13 +207,11 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
-    private string ClusterPrefix => $"{_options.Local.Namespace}/{_options.Local.Scope.Trim('/')}/";
-
     private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
     {
         using var nodeRecord = await NodeRecordFile.OpenAsync(
             _options.Postgres,
-            ClusterPrefix,
+            _options.ClusterPrefix,
             Clock,
             _log.CreateLogger("HaAgent.Postgres")
         );
@@ -456,7 +454,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Peers = _peers,
             Guard = _guard,
             FloatingIp = _floatingIp,
-            PromiseFile = new PromiseFile(_options.Postgres, ClusterPrefix, Clock),
+            PromiseFile = new PromiseFile(_options.Postgres, _options.ClusterPrefix, Clock),
             NodeRecordFile = nodeRecord,
             Scripts = _scripts,
             Poolers = _poolers,

@@ -117,6 +117,19 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         return true;
     }
 
+    /// <summary>Returns whether the saved record is that of another namespace or scope. Blocks on the disk.</summary>
+    public static bool BelongsToOtherCluster(PostgresOptions options, string cluster)
+    {
+        try
+        {
+            return new SidecarFile(options, "record").Read() is { } json && Parse(json, cluster) is null;
+        }
+        catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
+        {
+            return false;
+        }
+    }
+
     private static NodeRecord? Parse(string json, string cluster)
     {
         if (!JsonInput.TryParse(json, out var root, out var problem))

@@ -16,6 +16,9 @@ namespace HaAgent.ProcessOptions;
 /// <summary>The validated local configuration, with one typed object per section.</summary>
 internal sealed record AgentOptions
 {
+    /// <summary>The namespace and the scope, as in <c>/service/demo/</c>.</summary>
+    public string ClusterPrefix => $"{Local.Namespace}/{Local.Scope.Trim('/')}/";
+
     public required LocalConfiguration Local { get; init; }
     public required IDcsBackend Dcs { get; init; }
     public required PostgresOptions Postgres { get; init; }

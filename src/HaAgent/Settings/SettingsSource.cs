@@ -8,6 +8,7 @@ using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Guard.Enforcement;
 using HaAgent.Guarding;
 using HaAgent.Logging;
+using HaAgent.Postgres.Persistence;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
@@ -78,7 +79,11 @@ internal sealed class SettingsSource : ISettingsSource
         _logger = logger;
         _commandFilter = new DcsCommandFilter(logger);
         _constants = constants ?? DefaultConstants;
-        var cached = ReadCache();
+        // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
+        var isNewStandbyCluster =
+            options.Bootstrap.Dcs["standby_cluster"] is JsonObject { Count: > 0 }
+            && NodeRecordFile.BelongsToOtherCluster(options.Postgres, options.ClusterPrefix);
+        var cached = isNewStandbyCluster ? null : ReadCache();
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
         {
             throw error;

@@ -77,7 +77,6 @@ public class OperatorActionTests : DataLossTestBase
         var primary = await StartAsync(Pair);
         var node = GetOtherNode(primary);
         await node.StopAsync(LongTimeout);
-        File.Delete(Path.Combine(node.DataDirectory, "patroni.dynamic.json"));
         node.WriteConfiguration(node.Configuration with { Scope = "west", DcsOverrides = StandbyOf(primary) });
 
         node.Start();
