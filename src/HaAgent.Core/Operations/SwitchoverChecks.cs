@@ -157,7 +157,8 @@ internal static class SwitchoverChecks
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
         if ((isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name))))
         {
-            return EvaluateSlots(view, request, candidates);
+            var result = EvaluateSlots(view, request, candidates);
+            return mayBecomeReady && result is AdmissionResult.Rejected ? new AdmissionResult.Deferred() : result;
         }
 
         if (mayBecomeReady && Candidates.IsRecheckDue(view, peers))

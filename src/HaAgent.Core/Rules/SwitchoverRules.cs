@@ -147,12 +147,18 @@ internal static class SwitchoverRules
         }
 
         // Avoid losing a logical slot, because its consumer would miss the changes that it has not read yet.
-        return SlotCopies.GetRequired(view).CheckSwitchover(GetHealthyCandidates(view, request)) is { } message
-            ? new ClearFailoverRequest(
+        if (SlotCopies.GetRequired(view).CheckSwitchover(GetHealthyCandidates(view, request)) is not { } message)
+        {
+            return null;
+        }
+
+        // After a leader change, the members verify their copies again.
+        return Candidates.MayBeReconnecting(view)
+            ? new Wait(ReasonId.SwitchoverAwaitsStreaming, view.At + Candidates.RecheckInterval)
+            : new ClearFailoverRequest(
                 request.Version,
                 new Reason(ReasonId.RequestWouldLoseSlots, new Facts { Text = message })
-            )
-            : null;
+            );
     }
 
     private static Decision? ChooseCandidateWithSlots(NodeView view)

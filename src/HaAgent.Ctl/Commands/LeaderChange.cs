@@ -114,14 +114,14 @@ internal sealed class LeaderChange : IAsyncDisposable
 
     /// <summary>
     /// Verifies that no permanent logical slot would be lost, unless <see cref="AllowSlotLoss"/> is set or the dynamic
-    /// configuration is invalid. The client performs this check because Patroni, which the leader may be running, does
-    /// not.
+    /// configuration is invalid. The client checks only for a Patroni leader. An HaAgent leader does so itself, and
+    /// waits for the copies after a leader change.
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
     public void CheckSlots(string? candidate)
     {
-        if (AllowSlotLoss || Config.Settings is not { } settings)
+        if (AllowSlotLoss || Cluster.LeaderMember is { RunsHaAgent: true } || Config.Settings is not { } settings)
         {
             return;
         }
