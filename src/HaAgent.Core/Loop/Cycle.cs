@@ -238,7 +238,7 @@ internal sealed class Cycle(
         _patroniLog.Write(view, result.Decision);
         var reason = result.Decision.Reason;
         var text = ReasonText.Render(view.Self, reason, view.At, view.Settings.Pause);
-        if (result.Decision is Decision.Fence fence)
+        if (result.Decision is Decision.Fence fence && reason.Id != ReasonId.RestartingHungServer)
         {
             var remaining = view.Authority is WriteAuthority.None ? TimeSpan.Zero : view.Authority.Until - view.At;
             var within = Math.Max(0, (fence.Deadline - view.At).TotalSeconds);
@@ -293,6 +293,7 @@ internal sealed class Cycle(
     private static LogLevel GetLevel(Decision decision) =>
         decision
             is Decision.KillServer
+                or Decision.Fence
                 or Decision.ReleaseLock
                 {
                     Reason.Id: ReasonId.FailoverAfterCrash

@@ -35,6 +35,33 @@ public class StuckPrimaryTests : WriteGapTestBase
     }
 
     [Fact]
+    public async Task ReplacesSynchronousStandby_WhenAgentRestartsBehindCatalogLock()
+    {
+        var leader = await StartAsync(
+            new()
+            {
+                UseWitness = false,
+                DcsOverrides = new() { ["synchronous_mode"] = true },
+            }
+        );
+        var lost = (await WaitForSyncStandbysAsync(1))[0];
+        await using var reader = await leader.ConnectAsync();
+        await using var maintenance = await leader.ConnectAsync();
+        await ExecuteAsync(reader, "BEGIN; SELECT count(*) FROM pg_class");
+        var vacuum = ExecuteAsync(maintenance, "VACUUM FULL pg_class");
+
+        await leader.KillAgentAsync();
+        leader.Start();
+        await lost.KillHostAsync();
+
+        await Eventually.HoldsAsync("the other standby is synchronous", LongTimeout, async () =>
+            (await WaitForSyncStandbysAsync(1))[0] != lost
+        );
+        await ExecuteAsync(reader, "COMMIT");
+        await vacuum;
+    }
+
+    [Fact]
     public async Task RestartsInPlace_WhenSuccessorHangsToo()
     {
         var first = await StartAsync(new() { Nodes = 2 });
