@@ -30,6 +30,9 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// </summary>
     private const int TimestampDigits = 5;
 
+    private static readonly TimeSpan SlotCopyTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SlotCopyPollInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly ClusterDcs _dcs;
     private readonly string _action;
 
@@ -114,22 +117,31 @@ internal sealed class LeaderChange : IAsyncDisposable
 
     /// <summary>
     /// Verifies that no permanent logical slot would be lost, unless <see cref="AllowSlotLoss"/> is set or the dynamic
-    /// configuration is invalid. The client checks only for a Patroni leader. An HaAgent leader does so itself, and
-    /// waits for the copies after a leader change.
+    /// configuration is invalid. The client performs this check because Patroni, which the leader may be running, does
+    /// not. Under an HaAgent leader it waits briefly, because the members verify their copies after each leader change.
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
-    public void CheckSlots(string? candidate)
+    public async Task CheckSlotsAsync(string? candidate, CancellationToken cancellationToken)
     {
-        if (AllowSlotLoss || Cluster.LeaderMember is { RunsHaAgent: true } || Config.Settings is not { } settings)
+        if (AllowSlotLoss || Config.Settings is not { } settings)
         {
             return;
         }
 
         var names = (candidate is null ? GetEligibleCandidates() : [candidate]).Select(name => new NodeName(name));
-        if (RequiredSlots.FromStatus(Cluster, settings).CheckSwitchover([.. names]) is { } problem)
+        var cluster = Cluster;
+        var remaining = cluster.LeaderMember is { RunsHaAgent: true } ? SlotCopyTimeout : TimeSpan.Zero;
+        while (RequiredSlots.FromStatus(cluster, settings).CheckSwitchover([.. names]) is { } problem)
         {
-            throw new CtlException(problem);
+            if (remaining <= TimeSpan.Zero)
+            {
+                throw new CtlException(problem);
+            }
+
+            await Task.Delay(SlotCopyPollInterval, Context.Clock, cancellationToken);
+            remaining -= SlotCopyPollInterval;
+            cluster = await _dcs.ReadAsync(cancellationToken);
         }
     }
 

@@ -108,7 +108,8 @@ internal sealed class SwitchoverCommand : CtlCommand
         change.AllowSlotLoss = args.Has(AllowSlotLoss);
         if (scheduledAt is null)
         {
-            change.CheckSlots(candidate); // for a scheduled switchover, the leader checks the slots later
+            // For a scheduled switchover, the leader checks the slots later.
+            await change.CheckSlotsAsync(candidate, cancellationToken);
         }
 
         if (!force)
