@@ -84,7 +84,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
         }
 
         Sample();
-        if (!IsExcused(node))
+        if (!IsExcused(node) && !exemptions.WasSessionDestroyed(node))
         {
             cluster.Violations.Add(
                 "L3",

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Checkers;
 
@@ -134,4 +135,11 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     private bool CanReadDcs(SimNode node) =>
         node is { IsDown: false, Host.IsFrozen: false, Agent.Process.IsFrozen: false }
         && cluster.Etcd.IsQuorumReachableFrom(node.Name);
+
+    /// <summary>On Consul, the last renewal keeps the other members out until the lease ends, as S2 checks.</summary>
+    public bool WasSessionDestroyed(SimNode node) =>
+        cluster.Plan.HasConsul
+        && cluster.Etcd.Keyspace.History.LastOrDefault(change => change.Path == SimCluster.Prefix + "leader")
+            is { Cause.Kind: KeyChangeCause.EarlyRevoke, Before: { } key }
+        && key.Value.ToStringUtf8() == node.Name;
 }

@@ -42,7 +42,10 @@ internal sealed class PromotionChecker(
     }
 
     private bool HoldsLockOrIsExempt(SimNode node) =>
-        cluster.Leader == node.Name || exemptions.IsLockUnreliable || cluster.IsBootstrapping;
+        cluster.Leader == node.Name
+        || exemptions.IsLockUnreliable
+        || cluster.IsBootstrapping
+        || exemptions.WasSessionDestroyed(node);
 
     private bool IsGuardDue(SimNode node)
     {

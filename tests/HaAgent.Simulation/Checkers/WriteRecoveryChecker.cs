@@ -43,7 +43,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// the election yields to a better candidate that cannot reach the DCS. So can failsafe promises.
     /// </remarks>
     public TimeSpan Bound =>
-        ((1 + (HasImpairedStandby() ? 1 : 0) + (MayHavePromises ? 1 : 0)) * Timeout)
+        ((1 + (HasImpairedStandby() ? 1 : 0) + (MayOutliveLease ? 1 : 0)) * Timeout)
         + TimeSpan.FromSeconds(cluster.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
 
     /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
@@ -123,10 +123,20 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
 
     private bool CanBePolled(SimNode node) =>
         node.Host.AcceptsRestRequests
-        && cluster.Nodes.Where(IsHealthy).All(peer => cluster.World.Network.AreConnected(peer.Name, node.Name));
+        && cluster
+            .Nodes.Where(peer => !peer.IsDown && cluster.Etcd.IsQuorumReachableFrom(peer.Name))
+            .All(peer => cluster.World.Network.AreConnected(peer.Name, node.Name));
 
-    private bool MayHavePromises =>
-        cluster.IsFailsafe && _lastPrimary is { } primary && !cluster.Etcd.IsQuorumReachableFrom(primary.Name);
+    /// <summary>Without responses from the DCS, a primary may still collect promises, or renew its lease.</summary>
+    private bool MayOutliveLease =>
+        _lastPrimary is { } primary
+        && !cluster.Etcd.IsQuorumReachableFrom(primary.Name)
+        && (
+            cluster.IsFailsafe
+            || cluster.EtcdHosts.Any(host =>
+                host.Name != primary.Name && cluster.World.Network.CanReach(primary.Name, host.Name)
+            )
+        );
 
     /// <summary>An operator must decide, because the primary cannot know whether the others are connected.</summary>
     private bool IsStrictPrimaryIsolated() =>

@@ -113,11 +113,13 @@ internal sealed class MaintenancePhase(FaultContext context)
         }
 
         var sync = Cluster.Etcd.Find(SimCluster.Prefix + "sync");
+        // After a wipe, the settings in force may differ from the last ones that the operator wrote.
+        var isAsynchronous = sync is null || string.IsNullOrEmpty(SyncKeyValue.Parse(sync.Value).Leader);
         var synchronous = sync is null ? [] : SyncKeyValue.Parse(sync.Value).Standbys;
         return
         [
             .. Cluster.Nodes.Where(node =>
-                node.StreamsFrom(leader) && (Cluster.Synchronous.Mode == "off" || synchronous.Contains(node.Name))
+                node.StreamsFrom(leader) && (isAsynchronous || synchronous.Contains(node.Name))
             ),
         ];
     }
