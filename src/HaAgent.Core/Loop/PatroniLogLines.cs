@@ -34,7 +34,7 @@ internal sealed class PatroniLogLines(ILogger logger)
             case Decision.StartJob { Job: JobSpec.StopForHandover { ForShutdown: false } }:
                 LoopLog.Demoting(logger, "graceful");
                 break;
-            case Decision.Fence fence:
+            case Decision.Fence { Reason.Id: not ReasonId.RestartingHungServer } fence:
                 LoopLog.Demoting(logger, GetDemotionMode(fence.Reason.Id));
                 break;
             case Decision.ClearFailoverRequest:

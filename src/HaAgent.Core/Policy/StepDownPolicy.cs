@@ -81,7 +81,7 @@ internal static class StepDownPolicy
     public static Reason CreateReason(NodeView view, ReasonId id) =>
         new(id, new Facts { Text = view.State.WriteHealth.Description, Remaining = GetTimeout(view) });
 
-    /// <summary>Returns whether the last poll shows that a healthy member would win an election.</summary>
+    /// <summary>Returns whether a healthy member would win an election, judging by the last poll.</summary>
     /// <param name="peers">The members that could be elected.</param>
     public static bool HasSuccessor(NodeView view, ImmutableArray<PeerAddress> peers)
     {
@@ -94,10 +94,36 @@ internal static class StepDownPolicy
 
         // Only a member with the highest position can win, because the others yield to it.
         var highest = responses.Values.Aggregate(Lsn.Unknown, (left, right) => Lsn.Max(left, right));
-        return Candidates
-                .GetPeersAbleToTakeOver(view, peers, Lsn.Unknown)
-                .Any(name => responses.GetValueOrDefault(name) == highest)
-            && SyncElection.HasQuorumAmong(view, responses.Keys);
+        var hasPolledWinner = Candidates
+            .GetPeersAbleToTakeOver(view, peers, Lsn.Unknown)
+            .Any(name => responses.GetValueOrDefault(name) == highest);
+        var unpolled = peers.Select(peer => peer.Name).Where(name => IsHealthyByMemberKey(view, name)).ToList();
+        return (hasPolledWinner || unpolled.Count > 0)
+            && SyncElection.HasQuorumAmong(view, responses.Keys.Concat(unpolled));
+    }
+
+    /// <summary>Returns whether a member that this node cannot poll has published that it could take over.</summary>
+    /// <remarks>
+    /// The member may have just failed. So its key counts only if a restart would not help, and once in the minimum
+    /// interval.
+    /// </remarks>
+    private static bool IsHealthyByMemberKey(NodeView view, NodeName name)
+    {
+        var hasDiskFault = view.State.WriteHealth.HasFault && !view.State.WriteHealth.Fault.EndsWithRestart();
+        var isUnreachable =
+            Candidates.GetReading(view, name)?.Response is PeerResponse.Unreachable
+            {
+                Failure: not PeerFailure.NoPosition
+            };
+        if (!hasDiskFault || !isUnreachable || IsTooSoon(view))
+        {
+            return false;
+        }
+
+        return view.Cluster?.FindMember(name)
+                is { IsRunning: true, HasWriteFault: false, Position.IsKnown: true } member
+            && member.Timeline >= Candidates.GetRequiredTimeline(view)
+            && !Eligibility.ExceedsLagLimit(view, name, member.Position);
     }
 
     /// <summary>Returns why the fault does not cause a failover or a restart yet.</summary>

@@ -1,4 +1,5 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
@@ -168,17 +169,27 @@ internal static class WriteFaultExamples
         Expect<Decision.Wait>(
             ReasonId.WriteFaultWithoutCandidate,
             "The only reachable replica lags too much",
-            Overdue().WithPeer("b", 0x1000000).WithUnreachablePeer("c")
+            WithStoppedPeer(Overdue().WithPeer("b", 0x1000000), "c")
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultWithoutCandidate,
             "Only the asynchronous standby is healthy",
-            Overdue().WithSyncStandbys(quorum: 0, "b").WithUnreachablePeer("b").WithAllPeersPolled()
+            WithStoppedPeer(Overdue().WithSyncStandbys(quorum: 0, "b"), "b").WithAllPeersPolled()
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultWithoutCandidate,
             "Too few quorum standbys respond for an election",
-            Overdue().WithSyncStandbys(quorum: 1, "b", "c").WithUnreachablePeer("b").WithAllPeersPolled()
+            WithStoppedPeer(Overdue().WithSyncStandbys(quorum: 1, "b", "c"), "b").WithAllPeersPolled()
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "No replica can be polled, but their member keys show that they are healthy",
+            Overdue().WithUnreachablePeer("b").WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultWithoutCandidate,
+            "No replica can be polled within the minimum interval",
+            AfterFailover(Overdue().WithUnreachablePeer("b").WithUnreachablePeer("c"), seconds: 1)
         ),
         Expect<Decision.Fence>(
             ReasonId.WriteFaultTimedOut,
@@ -341,6 +352,9 @@ internal static class WriteFaultExamples
             .WithState(s =>
                 s.With(new() { LastVoluntaryFailover = new(new(5), Given.Now - TimeSpan.FromSeconds(seconds)) })
             );
+
+    private static Given WithStoppedPeer(Given given, string name) =>
+        given.WithUnreachablePeer(name, PeerFailure.NoPosition);
 
     private static Given WithFaultyPeer(Given given, string name, ulong position) =>
         given.WithPeer(name, position, change: peer => peer with { HasWriteFault = true });
