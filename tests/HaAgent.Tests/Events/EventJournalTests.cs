@@ -119,7 +119,9 @@ public sealed class EventJournalTests : IDisposable
             TestContext.Current.CancellationToken
         );
         Assert.Equal("2", Assert.Single(Read(journal).Events).Id);
-        File.OpenWrite(fifo).Dispose();
+
+        // An exclusive lock would conflict with the lock of the reader that this call unblocks.
+        File.Open(fifo, FileMode.Open, FileAccess.Write, FileShare.ReadWrite).Dispose();
     }
 
     [Fact]
