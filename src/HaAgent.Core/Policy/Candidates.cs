@@ -239,11 +239,22 @@ internal static class Candidates
             : FormerLeaderTimeout;
 
     /// <summary>
-    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The limit always
-    /// applies while the local primary responds, because a switchover would wait for the candidate to catch up.
+    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The limit
+    /// applies while the local primary is healthy, because a switchover would wait for the candidate to catch up.
     /// </summary>
     private static Lsn GetLagReference(NodeView view, NodeName candidate)
     {
+        // An operator who replaces a primary that cannot take writes has accepted the loss.
+        var cannotTakeWrites = view.State.WriteHealth is { HasFault: true } or { SteppingDownSince: not null };
+        if (
+            cannotTakeWrites
+            && view.GetFailoverRequest() is { IsSwitchover: false } request
+            && request.Candidate == candidate
+        )
+        {
+            return Lsn.Unknown;
+        }
+
         var isExempt = view.Sql() is not { InRecovery: false } && SyncElection.IsExemptFromLagLimit(view, candidate);
         return isExempt ? Lsn.Unknown : view.Cluster?.Status.Optime ?? Lsn.Unknown;
     }

@@ -157,6 +157,12 @@ internal static class HandoverRules
             return Release(view, handover, guardProblem);
         }
 
+        // A manual failover does not return to a faulty disk because the candidate lags.
+        if (reasonId == ReasonId.HandoverTimedOut && handover.IsFailover && view.State.WriteHealth.HasFault)
+        {
+            return Release(view, handover, ReasonId.SteppedDown);
+        }
+
         var reason = new Reason(reasonId, new Facts { Node = handover.Candidate, OtherLsn = handover.FinalPosition });
         return JobDecisions.StartPrimary(view, view.Settings.PgCtlTimeout, JobSpec.StartAsPrimary, reason);
     }

@@ -241,6 +241,22 @@ internal static class WriteFaultExamples
             "A hung server was killed in a manual failover",
             AfterFailedStop(isFailover: true)
         ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.SteppedDown,
+            "The disk is full, and the candidate of a manual failover has not confirmed the final LSN",
+            StoppedLeader()
+                .WithWriteFault(WriteFault.DiskFull)
+                .WithState(s =>
+                    s.With(
+                        new()
+                        {
+                            Operation = new Switchover(new("c"), ForShutdown: false) { IsFailover = true }
+                                .WithStep(SwitchoverStep.Confirming)
+                                .WithShutdown(Given.Now - TimeSpan.FromSeconds(6), Given.DefaultLsn, new(1)),
+                        }
+                    )
+                )
+        ),
         Expect<Decision.KillServer>(
             ReasonId.ShutdownHangs,
             "The server has hung for 10 s and is being restarted",
