@@ -158,6 +158,9 @@ public class SynchronousFailoverTests : ClusterTestBase
             (await hanging.QueryAsync("SELECT pid FROM pg_stat_wal_receiver"))!,
             CultureInfo.InvariantCulture
         );
+
+        // Suspend the agent too. It would report the fault before the leader notices the stall.
+        LinuxProcesses.Send(hanging.Agent.Pid, Signal.Stop);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
         await WaitForLogAsync(leader, $"The synchronous standby {hanging.Name} is connected but has confirmed no WAL");
         await Eventually.HoldsAsync($"{other.Name} is the synchronous standby", LongTimeout, async () =>
@@ -165,6 +168,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         );
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Continue));
+        LinuxProcesses.Send(hanging.Agent.Pid, Signal.Continue);
 
         await PatchConfigAsync(new() { ["pause"] = true });
         await PatchConfigAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
