@@ -162,14 +162,18 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
             return false;
         }
 
-        if (cluster.Synchronous.Mode == "off" || cluster.Etcd.Find(SimCluster.Prefix + "sync") is not { } stored)
-        {
-            return true;
-        }
-
-        var sync = SyncKeyValue.Parse(stored.Value);
-        return sync.Quorum > 0 || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
+        return ReadSyncKey() is not { Quorum: 0 } sync || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
     }
+
+    /// <summary>
+    /// Returns true if <paramref name="primary"/> was the last primary and every commit on it waited for
+    /// <paramref name="standby"/>. The WAL that only this primary has then contains no acknowledged commit.
+    /// </summary>
+    public bool IsSynchronousSuccessor(SimNode standby, SimNode primary) =>
+        primary == _lastPrimary
+        && ReadSyncKey() is { Quorum: 0 } sync
+        && sync.Leader == primary.Name
+        && sync.Standbys.Contains(standby.Name);
 
     /// <summary>
     /// Returns true if <paramref name="history"/> contains a different timeline with the same ID as
@@ -187,6 +191,11 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
 
         return false;
     }
+
+    private SyncKeyValue? ReadSyncKey() =>
+        cluster.Synchronous.Mode != "off" && cluster.Etcd.Find(SimCluster.Prefix + "sync") is { } stored
+            ? SyncKeyValue.Parse(stored.Value)
+            : null;
 
     /// <summary>Returns true if the <c>/history</c> key has an entry for this timeline.</summary>
     private bool IsInDcsHistory(WalBranch branch)

@@ -167,7 +167,9 @@ internal sealed class WriteGateChecker(
         // An election compares positions before the lock is acquired, and a pre_promote script can delay the promotion
         // long after that. So consider only the peers that were already reachable at the election.
         var candidates = isPromotion
-            ? peers.Intersect(_samples[node].ReachableAtLockAcquisition).Where(elections.IsEligible)
+            ? peers
+                .Intersect(_samples[node].ReachableAtLockAcquisition)
+                .Where(peer => elections.IsEligible(peer) && !elections.IsSynchronousSuccessor(node, peer))
             : peers;
         foreach (var peer in candidates)
         {
