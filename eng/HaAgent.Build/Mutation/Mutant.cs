@@ -9,6 +9,9 @@ namespace HaAgent.Build.Mutation;
 /// <param name="Seed">A simulation seed that has detected the bug before, or null if none is recorded.</param>
 internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string Invariants, int? Seed)
 {
+    /// <summary>The scenario that detects the bug, relative to the repository; null if random histories do.</summary>
+    public string? Scenario { get; init; }
+
     public static IReadOnlyList<Mutant> ReadAll()
     {
         var entries = File.ReadAllText(Path.Join(Paths.Root, "eng/mutants.txt")).Split("\n\n");
@@ -36,7 +39,10 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
             ],
             GetField("invariants"),
             fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null
-        );
+        )
+        {
+            Scenario = fields.GetValueOrDefault("scenario"),
+        };
 
         string GetField(string key) =>
             fields.GetValueOrDefault(key)

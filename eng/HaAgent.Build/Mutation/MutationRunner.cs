@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
@@ -10,7 +9,7 @@ namespace HaAgent.Build.Mutation;
 
 /// <summary>
 /// Builds each mutant (a deliberate bug) in a copy of the sources, and checks that the simulator detects it with some
-/// seed from 1 to 1,000.
+/// seed from 1 to 1,000, or with a given scenario.
 /// </summary>
 internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
 {
@@ -72,9 +71,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         try
         {
             await BuildAsync(mutant, dotnet);
-            var seed = await DetectAsync(mutant);
-            var advice = seed == mutant.Seed ? "" : "; record this seed in eng/mutants.txt";
-            Console.WriteLine($"  {name} is detected by seed {seed}{advice}");
+            Console.WriteLine($"  {name} is detected by {await DetectAsync(mutant)}");
             return new TestOutcome(name, TestVerdict.Passed, stopwatch.Elapsed);
         }
         catch (BuildException e)
@@ -110,26 +107,34 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
     }
 
-    /// <summary>Returns a seed that detects the mutant.</summary>
-    /// <exception cref="BuildException">No seed detects the mutant.</exception>
-    private async Task<int> DetectAsync(Mutant mutant)
+    /// <summary>Returns a description of the scenario or seed that detects the mutant.</summary>
+    /// <exception cref="BuildException">The mutant is not detected.</exception>
+    private async Task<string> DetectAsync(Mutant mutant)
     {
+        if (mutant.Scenario is { } scenario)
+        {
+            var violation = await SimulateAsync(mutant, ["--scenario", Path.Join(Paths.Root, scenario)], Violation());
+            return mutant.Invariants.Split(',').Contains(violation?.Groups["invariant"].Value)
+                ? Path.GetFileName(scenario)
+                : throw new BuildException($"{scenario} violated none of: {mutant.Invariants}.");
+        }
+
         // The recorded seed usually still detects the mutant, which avoids the search.
-        var recorded = mutant.Seed is >= 1 and <= MaxHistories
-            ? await FindSeedAsync(mutant, mutant.Seed.Value, 1)
-            : null;
-        return recorded
-            ?? await FindSeedAsync(mutant, first: 1, MaxHistories)
-            ?? throw new BuildException($"None of {MaxHistories} histories violated any of: {mutant.Invariants}.");
+        if (mutant.Seed is >= 1 and <= MaxHistories && await FindSeedAsync(mutant, mutant.Seed.Value, 1) is not null)
+        {
+            return $"seed {mutant.Seed}";
+        }
+
+        return await FindSeedAsync(mutant, first: 1, MaxHistories) is { } seed
+            ? $"seed {seed}; record this seed in eng/mutants.txt"
+            : throw new BuildException($"None of {MaxHistories} histories violated any of: {mutant.Invariants}.");
     }
 
     /// <summary>
     /// Simulates a range of seeds. Returns a seed that violates one of the mutant's invariants, or null.
     /// </summary>
-    /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
-    private async Task<int?> FindSeedAsync(Mutant mutant, int first, int count)
+    private async Task<string?> FindSeedAsync(Mutant mutant, int first, int count)
     {
-        var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         string[] arguments =
         [
             $"{count}",
@@ -140,6 +145,14 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             "--invariants",
             mutant.Invariants,
         ];
+        return (await SimulateAsync(mutant, arguments, FailedSeed()))?.Groups["seed"].Value;
+    }
+
+    /// <summary>Runs the simulator. Returns null if it succeeds, and otherwise its report of the violation.</summary>
+    /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
+    private async Task<Match?> SimulateAsync(Mutant mutant, string[] arguments, Regex report)
+    {
+        var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
             new Invocation(Paths.GetExecutable(Simulator, SourceCopy), arguments)
@@ -155,11 +168,14 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             return null;
         }
 
-        return FailedSeed().Match(await File.ReadAllTextAsync(log, cancellation)) is { Success: true } match
-            ? int.Parse(match.Groups["seed"].Value, CultureInfo.InvariantCulture)
+        return report.Match(await File.ReadAllTextAsync(log, cancellation)) is { Success: true } match
+            ? match
             : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.ToRelative(log)}.");
     }
 
     [GeneratedRegex(@"^seed (?<seed>\d+), ", RegexOptions.Multiline)]
     private static partial Regex FailedSeed();
+
+    [GeneratedRegex(@"VIOLATION [\d.]+ s: (?<invariant>[^:]+):")]
+    private static partial Regex Violation();
 }

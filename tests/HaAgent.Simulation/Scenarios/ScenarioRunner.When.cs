@@ -141,6 +141,9 @@ internal sealed partial class ScenarioRunner
                 runner.Cluster.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader")
             )
         ),
+        (@"the raft leader freezes before each of (\w+)'s next (\d+) renewals", (runner, groups) =>
+            runner.FreezeRaftLeaderBeforeRenewals(runner.GetNode(groups[1].Value), ParseInt(groups[2].Value))
+        ),
         (@"the raft leader is partitioned from the other members", (runner, _) => runner.CutRaftLeader()),
         (@"the reply to (\w+)'s next (\w+) is lost", (runner, groups) =>
             runner.Cluster.Etcd.Faults.LoseNextReply(
@@ -293,9 +296,28 @@ internal sealed partial class ScenarioRunner
         }
     }
 
+    /// <summary>Each freeze is long enough for an election, and ends just after the keepalive has been sent.</summary>
+    private void FreezeRaftLeaderBeforeRenewals(SimNode node, int count)
+    {
+        var (interval, leadTime) = (TimeSpan.FromSeconds(_plan.LoopWait), TimeSpan.FromSeconds(4));
+        for (var i = 0; i < count; i++)
+        {
+            var previous = node.Guard.LastSetAt;
+            WaitUntil("the lease is renewed", 2 * interval, () => node.Guard.LastSetAt > previous ? null : "it is not");
+            RunFor(interval - leadTime);
+            var process = GetRaftLeader().Process;
+            process.Freeze();
+            RunFor(leadTime + TimeSpan.FromSeconds(0.1));
+            process.Thaw();
+        }
+    }
+
+    private SimEtcdMember GetRaftLeader() =>
+        Cluster.Etcd.RaftLeader ?? throw new ScenarioException("etcd has no leader");
+
     private void CutRaftLeader()
     {
-        var leader = (Cluster.Etcd.RaftLeader ?? throw new ScenarioException("etcd has no leader")).Host;
+        var leader = GetRaftLeader().Host;
         foreach (var other in Cluster.EtcdHosts)
         {
             if (other != leader)

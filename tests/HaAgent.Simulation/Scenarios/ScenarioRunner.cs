@@ -166,6 +166,7 @@ internal sealed partial class ScenarioRunner
             ["check_timeline"] => plan with { CheckTimeline = true },
             ["colocated", "etcd"] => plan with { HasDedicatedEtcdHosts = false },
             ["empty"] => plan, // The caller handles this option by not waiting for the bootstrap.
+            ["etcd", "before", "3.5.13"] => plan with { HasOldEtcd = true },
             ["one", "etcd"] => plan with { EtcdMemberCount = 1 },
             _ => throw new ScenarioException($"unknown option: {option}"),
         };
