@@ -69,7 +69,7 @@ public static class ReplayCheck
             _ => null,
         };
 
-    private static string DescribeBlockedReplay(NodeName name) => $"WAL replay on {name} is blocked by a query";
+    internal static string DescribeBlockedReplay(NodeName name) => $"WAL replay on {name} is blocked by a query";
 
     private static bool HasReplayed(PeerResponse.Answered status, Lsn target) =>
         target.AheadOf(status.Replayed) <= (target.IsKnownRecordEnd ? ByteCount.Zero : MaxIncompleteRecord);

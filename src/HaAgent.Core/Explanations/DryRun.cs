@@ -353,10 +353,16 @@ public sealed class DryRun
             return Pass($"{string.Join(" and ", streaming)} would receive the remaining WAL by streaming replication.");
         }
 
-        var faults = string.Join("; ", candidates.Select(_survey.FindStreamingFault));
+        var faults = string.Join("; ", candidates.Select(DescribeStreamingFault));
         var outage = _key.IsSwitchover ? "" : $" {Leader} would shut down, wait, and start as primary again.";
         return Fail($"No candidate would receive the remaining WAL: {faults}.{outage}");
     }
+
+    /// <summary>PostgreSQL starts no WAL receiver while replay is blocked, so the query is the cause to name.</summary>
+    private string? DescribeStreamingFault(NodeName name) =>
+        _survey.GetReport(name).Answer is { IsStreaming: false, ReplayBlocker: { } session }
+            ? $"{ReplayCheck.DescribeBlockedReplay(name)} of {session}"
+            : _survey.FindStreamingFault(name);
 
     /// <summary>Runs the election that follows, and returns its winners. Records a failure if there is none.</summary>
     private ImmutableArray<CandidateForecast> CheckElection()

@@ -154,6 +154,13 @@ public class DryRunTests
     }
 
     [Fact]
+    public void NamesBlockingQuery_WhenItKeepsTheCandidateFromStreaming()
+    {
+        var survey = Healthy().WithAnswer("b", answer => answer with { IsStreaming = false, ReplayBlocker = "pid 7" });
+        AssertFails(survey, Switchover("b"), "WAL replay on b is blocked by a query of pid 7");
+    }
+
+    [Fact]
     public void PromotesOnlyMemberThatReceivesTheShutdownCheckpoint()
     {
         var survey = Healthy().WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
