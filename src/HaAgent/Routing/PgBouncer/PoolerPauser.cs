@@ -334,11 +334,28 @@ internal sealed class PoolerPauser(
                 var text = FormattableString.Invariant(
                     $"PgBouncer at {console.Address} still uses {busy.Connections} server {noun} for the database {busy.Name} after {DrainTimeout.TotalSeconds:0.##} s{cap}"
                 );
-                var uses = await console.GetServerUsesAsync(cancellationToken);
-                return new Obstacle(text, uses.FirstOrDefault(use => use.Database == busy.Name));
+                return new Obstacle(text, await FindUseAsync(console, busy.Name, cancellationToken));
             }
 
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    private static async Task<ServerUse?> FindUseAsync(
+        PgBouncerConsole console,
+        string database,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return (await console.GetServerUsesAsync(cancellationToken)).FirstOrDefault(use =>
+                use.Database == database
+            );
+        }
+        catch (PgBouncerException)
+        {
+            return null; // The result only selects the advice. The switchover is refused either way.
         }
     }
 
