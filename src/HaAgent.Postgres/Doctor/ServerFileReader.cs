@@ -43,7 +43,8 @@ public sealed class ServerFileReader
     /// <summary>Returns the assignments of all configuration files, without the files' comments.</summary>
     public string DescribeSettings(SecretRedactor redactor) =>
         string.Concat(
-            ReadSettings()
+            _context
+                .ReadConfFiles()
                 .Select(setting =>
                     $"{setting.Name} = '{redactor.MaskParameter(setting.Name, setting.Value)}'  # {setting.File}\n"
                 )
@@ -52,7 +53,7 @@ public sealed class ServerFileReader
     /// <summary>Returns <c>pg_hba.conf</c> without its comments.</summary>
     public string ReadHbaRules()
     {
-        var path = ReadSettings().FindEffective("hba_file")?.Value
+        var path = _context.ReadConfFiles().FindEffective("hba_file")?.Value
             ?? Path.Combine(_context.Options.ConfigDirectory, "pg_hba.conf");
         var rules = ReadTail(path).Split('\n').Select(line => line.Split('#')[0].TrimEnd());
 
@@ -78,14 +79,6 @@ public sealed class ServerFileReader
     }
 
     private string GetDataPath(string path) => Path.Combine(_context.DataDirectory, path);
-
-    private List<ConfSetting> ReadSettings() =>
-        [
-            .. ConfReader.Read(
-                Path.Combine(_context.Options.ConfigDirectory, _context.Configuration.ConfigBaseName + ".conf")
-            ),
-            .. ConfReader.Read(GetDataPath("postgresql.auto.conf")),
-        ];
 
     private static DiskUsage Measure(string path, bool holdsWal)
     {

@@ -4,7 +4,7 @@ using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Lifecycle;
 
-/// <summary>Ends the sessions that block WAL replay while the cluster cannot take writes without it.</summary>
+/// <summary>Ends the sessions that block WAL replay while a promotion or the primary's commits wait for it.</summary>
 /// <remarks>
 /// PostgreSQL replays all received WAL before a promotion, and even then waits <c>max_standby_streaming_delay</c> for
 /// a conflicting query. It does not reload that parameter while it waits.

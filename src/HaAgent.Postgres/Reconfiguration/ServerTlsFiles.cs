@@ -20,7 +20,8 @@ internal sealed class ServerTlsFiles(ServerContext context)
     private readonly Lock _lock = new();
     private Dictionary<SettingFile, string> _digests = [];
 
-    /// <summary>Has the files watched, and returns whether one has changed since the last call.</summary>
+    /// <summary>Returns whether a file has changed since the last call.</summary>
+    /// <remarks>Loading a file also registers it, so that its next change causes a reload.</remarks>
     public bool Refresh()
     {
         lock (_lock)
@@ -41,11 +42,7 @@ internal sealed class ServerTlsFiles(ServerContext context)
     /// <summary>Returns the files that the configuration names; none if <c>ssl</c> is off.</summary>
     public IEnumerable<SettingFile> FindFiles()
     {
-        List<ConfSetting> settings =
-        [
-            .. ConfReader.Read(context.Files.GetConfPath(context.Configuration)),
-            .. ConfReader.Read(Path.Combine(context.DataDirectory, "postgresql.auto.conf")),
-        ];
+        var settings = context.ReadConfFiles();
         var usesTls = ValueParsers.ParseBool(settings.FindEffective("ssl")?.Value ?? "off") == true;
         return from parameter in Parameters
             let path = settings.FindEffective(parameter.Name)?.Value ?? parameter.Default

@@ -3,6 +3,7 @@ using HaAgent.Core.Model;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
@@ -173,6 +174,13 @@ internal sealed class ServerContext : IDisposable
             timeout,
             cancellationToken
         );
+
+    /// <summary>Reads the assignments of the configuration files, in the order in which they take effect.</summary>
+    public List<ConfSetting> ReadConfFiles() =>
+        [
+            .. ConfReader.Read(Files.GetConfPath(Configuration)),
+            .. ConfReader.Read(Path.Combine(DataDirectory, "postgresql.auto.conf")),
+        ];
 
     public void Dispose()
     {
