@@ -1,5 +1,3 @@
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.Errors;
@@ -7,6 +5,8 @@ using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Manual;
 using HaAgent.Ctl.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl;
 

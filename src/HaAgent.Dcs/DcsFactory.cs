@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Consul;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs;
 

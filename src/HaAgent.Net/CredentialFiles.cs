@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Net;

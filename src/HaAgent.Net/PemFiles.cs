@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using HaAgent.Core.Settings;
 using HaAgent.Linux;
 
 namespace HaAgent.Net;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Net;
 

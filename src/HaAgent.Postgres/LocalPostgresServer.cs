@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.Bootstrapping;
 using HaAgent.Postgres.ConfigFiles;

@@ -1,14 +1,14 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Guard;
 using HaAgent.Logging;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
+using HaAgent.Platform;
 using HaAgent.Postgres.Preflight;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
-using HaAgent.Runtime;
 using HaAgent.Settings;
 using HaAgent.Setup;
 using HaAgent.Systemd;

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Operations;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests;
 

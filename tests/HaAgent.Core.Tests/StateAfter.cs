@@ -1,11 +1,11 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests;
 
@@ -38,7 +38,7 @@ internal static class StateAfter
         state.Apply(new PeerResponded(reading));
 
     public static NodeState RestartStarted(NodeView view, long requestId, TimeSpan? timeout) =>
-        view.State.Apply(new OperationStarted(Operations.Restart.Create(view, requestId, timeout)));
+        view.State.Apply(new OperationStarted(Restart.Create(view, requestId, timeout)));
 
     /// <summary>Returns the request ID and the outcome of the last finished restart.</summary>
     public static (long RequestId, RestartOutcome? Outcome) GetLastRestart(this NodeState state) =>

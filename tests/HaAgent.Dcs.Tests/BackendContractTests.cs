@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;

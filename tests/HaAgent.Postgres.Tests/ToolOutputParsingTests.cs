@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;

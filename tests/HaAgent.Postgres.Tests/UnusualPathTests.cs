@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.FileSystem;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Configuration.Generating;
 
@@ -16,7 +16,7 @@ public static class ConfigurationTemplate
     /// <param name="environment">
     /// The environment. Settings from <c>PATRONI_</c> and <c>HAAGENT_</c> variables override the defaults.
     /// </param>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">An environment variable is invalid.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">An environment variable is invalid.</exception>
     public static JsonObject Create(
         string hostName,
         JsonObject parameters,

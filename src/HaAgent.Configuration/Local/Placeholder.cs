@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Local;
 

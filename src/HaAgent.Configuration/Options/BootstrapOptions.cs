@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Options;
 

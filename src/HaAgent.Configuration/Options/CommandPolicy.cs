@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Options;
 
@@ -32,7 +32,7 @@ public sealed record CommandPolicy
     private JsonObject? BootstrapDcs { get; init; }
 
     /// <summary>Reads the policy from the local configuration.</summary>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// One of the two settings is not a boolean.
     /// </exception>
     public static CommandPolicy Read(JsonObject root)

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Options;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Options;

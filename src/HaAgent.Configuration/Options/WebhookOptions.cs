@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Events;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Options;
 

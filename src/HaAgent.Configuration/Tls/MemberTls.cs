@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 
 namespace HaAgent.Configuration.Tls;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 
 namespace HaAgent.Configuration.Tls;

@@ -5,9 +5,9 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Validation;
 

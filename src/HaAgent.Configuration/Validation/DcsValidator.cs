@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Configuration.Validation;
 

@@ -3,8 +3,8 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Validation;
 

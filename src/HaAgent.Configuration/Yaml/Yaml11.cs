@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using YamlDotNet.Core;
 
 namespace HaAgent.Configuration.Yaml;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

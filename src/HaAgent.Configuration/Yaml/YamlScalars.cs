@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Leadership;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Repair;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Core.Node;
 

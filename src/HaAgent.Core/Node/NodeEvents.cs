@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 
@@ -15,7 +15,7 @@ public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent
 /// The agent has loaded the node record, the local file in which the previous agent process saved its last known WAL
 /// and DCS positions.
 /// </summary>
-public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
+public sealed record RecordLoaded(NodeRecord Record) : NodeEvent;
 
 /// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>
 /// <param name="View">The readings. The view's <see cref="NodeView.State"/> is ignored.</param>

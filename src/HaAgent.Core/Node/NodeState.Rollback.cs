@@ -1,7 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Repair;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 

@@ -1,11 +1,16 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Promotion;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
+using HaAgent.Core.State.Sync;
+using HaAgent.Core.State.WriteFaults;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 

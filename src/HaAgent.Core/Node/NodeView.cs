@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 
@@ -95,10 +96,10 @@ public sealed record RequestView(long Id, OperatorRequest Request, Instant Recei
 /// </param>
 public sealed record JobView(
     long Id,
-    Server.JobSpec Spec,
+    JobSpec Spec,
     Instant StartedAt,
     string Phase,
-    Server.PermissionKind? PendingPermission,
+    PermissionKind? PendingPermission,
     bool IsCancelRequested
 )
 {

@@ -1,8 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 
@@ -209,7 +211,7 @@ internal static class NodeViewExtensions
 
     public static Lsn Position(this NodeView view) => view.Sql()?.Position ?? Lsn.Unknown;
 
-    public static Timeline Timeline(this NodeView view) => view.Sql()?.Timeline ?? Model.Timeline.Unknown;
+    public static Timeline Timeline(this NodeView view) => view.Sql()?.Timeline ?? Model.Values.Timeline.Unknown;
 
     /// <summary>
     /// Returns the switchover or failover request in the DCS. Returns null if there is no request, if the request is
@@ -322,8 +324,8 @@ internal static class NodeViewExtensions
     /// </summary>
     public static Timeline GetDirectoryTimeline(this NodeView view) =>
         view.Directory() is { } directory
-            ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
-            : Model.Timeline.Unknown;
+            ? Model.Values.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
+            : Model.Values.Timeline.Unknown;
 
     /// <summary>
     /// Returns whether the local data might be newer than the leader's. Such data must not be rewound or removed

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 

@@ -1,4 +1,5 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Reasons;
 

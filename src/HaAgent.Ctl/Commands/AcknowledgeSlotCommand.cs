@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,6 +1,4 @@
 using System.Globalization;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Doctor.Checks;
 using HaAgent.Ctl.Doctor.Gathering;
@@ -8,6 +6,8 @@ using HaAgent.Ctl.Doctor.Reporting;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,11 +1,11 @@
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,15 +1,15 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Ctl.Commands;
 

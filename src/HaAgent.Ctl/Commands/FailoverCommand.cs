@@ -1,9 +1,9 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 

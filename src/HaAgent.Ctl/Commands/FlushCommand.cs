@@ -1,12 +1,12 @@
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 
 namespace HaAgent.Ctl.Commands;
 

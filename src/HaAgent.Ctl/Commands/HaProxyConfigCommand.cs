@@ -3,12 +3,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.HaProxy;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Commands;
 

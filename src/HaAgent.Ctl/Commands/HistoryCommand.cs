@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Output;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Commands;
 

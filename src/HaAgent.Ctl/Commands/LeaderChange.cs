@@ -1,10 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
+using HaAgent.Core.Rules.Slots;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
@@ -12,6 +8,11 @@ using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
-using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Commands;
 

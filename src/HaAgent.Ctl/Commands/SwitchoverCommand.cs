@@ -1,10 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Prompts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Execution;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Commands;
 

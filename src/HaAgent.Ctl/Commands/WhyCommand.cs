@@ -1,15 +1,15 @@
 using System.Text.Json;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 

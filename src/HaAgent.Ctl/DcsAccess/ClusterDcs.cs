@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Ctl.Errors;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 
 namespace HaAgent.Ctl.DcsAccess;

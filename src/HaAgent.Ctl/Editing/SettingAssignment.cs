@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Errors;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Editing;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Events;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Events;
 

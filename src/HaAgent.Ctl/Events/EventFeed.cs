@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Events;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Events;
+using HaAgent.Model.Events;
 
 namespace HaAgent.Ctl.Events;
 

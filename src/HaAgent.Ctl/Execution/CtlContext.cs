@@ -1,6 +1,5 @@
 using System.Globalization;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Requests;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Interaction;
@@ -8,6 +7,7 @@ using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Sql;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Execution;
 

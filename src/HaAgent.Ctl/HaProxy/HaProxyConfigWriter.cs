@@ -1,6 +1,6 @@
 using System.Net;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using static System.FormattableString;
 
 namespace HaAgent.Ctl.HaProxy;

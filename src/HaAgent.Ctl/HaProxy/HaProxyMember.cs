@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Members;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.HaProxy;
 

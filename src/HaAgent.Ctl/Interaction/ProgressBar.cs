@@ -1,4 +1,4 @@
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using static System.FormattableString;
 
 namespace HaAgent.Ctl.Interaction;

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Election;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Members;
 

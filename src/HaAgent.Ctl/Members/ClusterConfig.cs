@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
-using HaAgent.Core.Status;
 using HaAgent.Ctl.DcsAccess;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Members;
 

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Members;
 

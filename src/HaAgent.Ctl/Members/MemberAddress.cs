@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Members;
 

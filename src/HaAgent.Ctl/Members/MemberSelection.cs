@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Members;
 

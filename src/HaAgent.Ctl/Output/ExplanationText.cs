@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.Interaction;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Output;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Output;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Errors;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Prompts;
 

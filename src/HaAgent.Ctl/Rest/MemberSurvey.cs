@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Model;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Rest;
 

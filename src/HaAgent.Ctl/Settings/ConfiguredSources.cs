@@ -1,10 +1,10 @@
 using HaAgent.Configuration.Ctl;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Settings;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -54,13 +54,13 @@ internal sealed record CtlSettings
     }
 
     /// <summary>Returns the TLS settings for the members' REST APIs, without credentials.</summary>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// A setting is missing or a password file is unreadable.
     /// </exception>
     public CtlOptions ReadTls() => CtlOptions.ReadTls(WithSecret("ctl.keyfile_password"), Insecure);
 
     /// <summary>Returns the credentials for the members' REST APIs; null if there are none.</summary>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// A setting is missing or a password file is unreadable.
     /// </exception>
     public BasicCredentials? ReadCredentials()
@@ -75,6 +75,6 @@ internal sealed record CtlSettings
     /// Returns a copy of the configuration in which <paramref name="setting"/> holds the password from its password
     /// file, if such a file is configured.
     /// </summary>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The file cannot be read.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">The file cannot be read.</exception>
     public JsonObject WithSecret(string setting) => SecretFiles.Resolve(Configuration, [setting], Environment);
 }

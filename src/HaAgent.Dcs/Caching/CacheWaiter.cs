@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Caching;
 

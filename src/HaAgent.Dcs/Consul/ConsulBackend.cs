@@ -1,5 +1,3 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
@@ -7,6 +5,8 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Validation;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,5 +1,3 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Doctor;
@@ -7,6 +5,8 @@ using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Consul;

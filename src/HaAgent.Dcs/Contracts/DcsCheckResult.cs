@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs.Contracts;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Contracts;

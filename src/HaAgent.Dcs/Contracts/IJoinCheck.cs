@@ -1,4 +1,4 @@
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Contracts;
 
@@ -11,6 +11,6 @@ public interface IJoinCheck
     /// <summary>Runs the check once, and logs an unclear result.</summary>
     /// <param name="cluster">The state that this connection sees; null if the DCS is unavailable.</param>
     /// <returns>Null if the node may join. Otherwise a short status text, and the caller must retry.</returns>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The node must not join.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">The node must not join.</exception>
     Task<string?> FindReasonToWaitAsync(ClusterState? cluster, CancellationToken cancellationToken);
 }

@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Contracts;
 

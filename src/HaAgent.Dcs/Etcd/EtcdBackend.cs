@@ -1,10 +1,10 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

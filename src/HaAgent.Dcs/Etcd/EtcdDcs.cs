@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Caching;
@@ -13,6 +10,9 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Etcd.V2;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using Etcdserverpb;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs.Etcd;
 

@@ -1,10 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Etcd;

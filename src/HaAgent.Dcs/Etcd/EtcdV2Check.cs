@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.V2;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;

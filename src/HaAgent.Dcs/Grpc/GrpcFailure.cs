@@ -1,6 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Net;
 
 namespace HaAgent.Dcs.Grpc;

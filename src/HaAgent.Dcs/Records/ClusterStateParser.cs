@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Dcs.Records;
 

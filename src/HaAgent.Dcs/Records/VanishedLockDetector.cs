@@ -1,4 +1,4 @@
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Records;
 

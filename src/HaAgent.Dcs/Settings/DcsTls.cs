@@ -12,7 +12,7 @@ internal sealed class DcsTls
 
     /// <summary>Loads the PEM files of the section. Without <c>cacert</c>, the system's trust store is used.</summary>
     /// <param name="verifiesServer">As in Patroni, a configured CA is enforced even if this is false.</param>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">A file is unreadable or malformed.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">A file is unreadable or malformed.</exception>
     public DcsTls(DcsSection settings, bool verifiesServer = true)
     {
         var (authorities, certificate, key) = (

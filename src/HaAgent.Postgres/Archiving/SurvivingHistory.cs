@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Archiving;

@@ -1,6 +1,6 @@
-using HaAgent.Core.Formats;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Provisioning;

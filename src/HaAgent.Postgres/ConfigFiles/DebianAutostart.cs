@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Versions;

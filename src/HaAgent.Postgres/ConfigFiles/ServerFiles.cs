@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;

@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Settings;

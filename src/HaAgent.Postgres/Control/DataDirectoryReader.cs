@@ -1,4 +1,4 @@
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Control;

@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;

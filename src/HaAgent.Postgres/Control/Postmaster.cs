@@ -1,7 +1,7 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Control;

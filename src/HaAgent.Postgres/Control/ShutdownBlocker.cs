@@ -1,4 +1,4 @@
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Postgres.Control;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.DivergedWal;

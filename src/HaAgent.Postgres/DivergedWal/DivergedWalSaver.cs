@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;

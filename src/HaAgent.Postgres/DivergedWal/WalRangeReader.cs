@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.DivergedWal;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Doctor;
+using HaAgent.Model.Doctor;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 

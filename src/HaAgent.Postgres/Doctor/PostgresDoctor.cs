@@ -1,8 +1,8 @@
 using System.Net.Sockets;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;

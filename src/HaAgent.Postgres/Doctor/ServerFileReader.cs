@@ -1,6 +1,6 @@
 using System.Text;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Reconfiguration;

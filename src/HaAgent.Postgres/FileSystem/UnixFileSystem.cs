@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using HaAgent.Core.Server;
 using HaAgent.Linux;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Postgres.FileSystem;
 

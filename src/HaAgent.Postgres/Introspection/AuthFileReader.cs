@@ -1,4 +1,4 @@
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Introspection;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Settings;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Versions;

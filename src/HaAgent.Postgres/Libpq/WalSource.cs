@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Versions;
 

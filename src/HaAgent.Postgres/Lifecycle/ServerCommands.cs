@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Slots;

@@ -1,7 +1,6 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;

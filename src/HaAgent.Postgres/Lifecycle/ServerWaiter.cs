@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Postgres.Parameters;
 

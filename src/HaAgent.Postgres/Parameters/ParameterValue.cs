@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Postgres.Parameters;
 

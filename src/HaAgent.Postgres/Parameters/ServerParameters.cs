@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Postgres.Parameters;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Persistence;

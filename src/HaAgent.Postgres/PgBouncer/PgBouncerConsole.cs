@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Authentication;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using Npgsql;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.PgBouncer;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.PgBouncer;

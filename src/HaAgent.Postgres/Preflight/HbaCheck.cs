@@ -1,5 +1,5 @@
 using System.Net;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Preflight;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;

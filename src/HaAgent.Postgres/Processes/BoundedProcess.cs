@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
-using HaAgent.Core.Model;
 using HaAgent.Linux;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Processes;
 

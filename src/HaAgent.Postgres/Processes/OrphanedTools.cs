@@ -1,7 +1,7 @@
 using System.Text;
-using HaAgent.Core.Model;
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Processes;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.IO.Enumeration;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 

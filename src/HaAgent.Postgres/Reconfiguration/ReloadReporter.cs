@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;

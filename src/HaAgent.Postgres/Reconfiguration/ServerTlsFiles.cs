@@ -1,5 +1,5 @@
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;

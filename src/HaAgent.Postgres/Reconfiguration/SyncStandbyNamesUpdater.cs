@@ -1,5 +1,5 @@
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Runtime;
@@ -118,7 +118,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         await using var session = await context.ConnectAsync(ApplyTimeout, cancellationToken);
         await session.ExecuteAsync(PostgresQueries.CommitLocally);
         await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
-        await Task.Delay(StandbyProgress.ReloadPropagationDelay, context.Clock, cancellationToken);
+        await Task.Delay(SyncSettings.ReloadPropagationDelay, context.Clock, cancellationToken);
         await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
     }
 }

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Processes;

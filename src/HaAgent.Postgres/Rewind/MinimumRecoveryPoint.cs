@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;

@@ -1,5 +1,5 @@
 using System.Text;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;

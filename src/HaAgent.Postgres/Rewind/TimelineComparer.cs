@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Wal;
 

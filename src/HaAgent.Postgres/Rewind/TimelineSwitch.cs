@@ -1,6 +1,6 @@
 using System.Text;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 

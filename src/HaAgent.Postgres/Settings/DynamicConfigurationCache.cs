@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Settings;

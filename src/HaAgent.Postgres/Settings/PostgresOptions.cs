@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Settings;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;

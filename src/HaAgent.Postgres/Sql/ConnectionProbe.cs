@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using Npgsql;

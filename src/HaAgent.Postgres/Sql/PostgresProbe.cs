@@ -1,6 +1,6 @@
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using Npgsql;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Sql;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Sql;

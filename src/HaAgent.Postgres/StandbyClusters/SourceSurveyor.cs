@@ -1,7 +1,7 @@
 using System.Net.Sockets;
-using HaAgent.Core.Model;
-using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Processes;

@@ -1,5 +1,5 @@
 using System.Net.Security;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 using Npgsql;
 

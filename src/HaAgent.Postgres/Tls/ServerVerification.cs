@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 
 namespace HaAgent.Postgres.Tls;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Wal;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Wal;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Wal;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Numerics;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Wal;
 

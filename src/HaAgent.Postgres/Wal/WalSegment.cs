@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 
 namespace HaAgent.Postgres.Wal;

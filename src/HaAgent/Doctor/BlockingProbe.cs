@@ -1,4 +1,4 @@
-using HaAgent.Core.Doctor;
+using HaAgent.Model.Doctor;
 
 namespace HaAgent.Doctor;
 

@@ -1,8 +1,8 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 
 namespace HaAgent.Doctor;

@@ -1,20 +1,21 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Logging;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 using HaAgent.Postgres;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Routing.PgBouncer;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
 using HaAgent.Settings;
 
 namespace HaAgent.Doctor;

@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Events;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Persistence;
 
 namespace HaAgent.Events;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Events;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Events;
 

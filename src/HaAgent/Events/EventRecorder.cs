@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Events;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Events;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Persistence;
 
 namespace HaAgent.Events;

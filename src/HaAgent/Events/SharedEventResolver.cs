@@ -1,7 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Events;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Persistence;
 
 namespace HaAgent.Events;

@@ -1,7 +1,7 @@
 using System.Text;
-using HaAgent.Core.Model;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Guard.Processes;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Guarding;
 

@@ -1,11 +1,12 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.ProcessOptions;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Guarding;
 

@@ -1,6 +1,6 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Fencing;
 
 namespace HaAgent.Guarding;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using Serilog.Events;
 
 namespace HaAgent.Logging;

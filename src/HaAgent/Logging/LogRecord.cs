@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;

@@ -3,11 +3,11 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Settings;
 

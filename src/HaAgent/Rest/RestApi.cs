@@ -1,19 +1,19 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
-using HaAgent.Core.Status;
 using HaAgent.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
+using HaAgent.Platform;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Metrics;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
-using HaAgent.Runtime;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest;
 

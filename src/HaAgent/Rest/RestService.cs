@@ -1,6 +1,6 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
 using HaAgent.Logging;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Rest;
 

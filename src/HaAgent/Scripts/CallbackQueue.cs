@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Scripts;
 

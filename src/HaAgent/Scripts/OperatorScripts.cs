@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Scripts;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Scripts;
 

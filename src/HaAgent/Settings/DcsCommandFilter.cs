@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Settings;
 

@@ -1,17 +1,18 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Guard.Enforcement;
 using HaAgent.Guarding;
 using HaAgent.Logging;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Platform;
 using HaAgent.Postgres.Persistence;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
-using HaAgent.Runtime;
+using HaAgent.Runtime.Fencing;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Settings;
 

@@ -3,12 +3,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
 using HaAgent.Postgres.Introspection;
 using HaAgent.ProcessOptions;
-using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
 

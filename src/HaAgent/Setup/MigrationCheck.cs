@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
 using HaAgent.Rest.PeerClient;
-using HaAgent.Runtime;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Setup;

@@ -1,11 +1,11 @@
 using System.Globalization;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Setup;
 

@@ -3,17 +3,17 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Guarding;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.FloatingIp;
 using HaAgent.Routing.HaProxy;
-using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
 

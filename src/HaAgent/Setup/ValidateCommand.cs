@@ -1,9 +1,9 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
-using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
 

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Logging;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Rest;
 
 namespace HaAgent.Startup;

@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Logging;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 

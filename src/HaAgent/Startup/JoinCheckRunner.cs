@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Startup;
 
@@ -24,7 +24,7 @@ internal sealed class JoinCheckRunner(IAgentDcs dcs, bool wasManagedBefore, Star
     /// <summary>Runs the check once. If the result is unclear, waits until it is time to try again.</summary>
     /// <param name="cluster">The cluster state; null if the DCS is unavailable.</param>
     /// <returns>False if the caller must try again.</returns>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The node must not join.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">The node must not join.</exception>
     public async Task<bool> PassOrWaitAsync(ClusterState? cluster, CancellationToken cancellationToken)
     {
         if (
@@ -44,7 +44,7 @@ internal sealed class JoinCheckRunner(IAgentDcs dcs, bool wasManagedBefore, Star
     /// Repeats the check until the result is clear, on a node where PostgreSQL is running. Does not touch the server.
     /// Returns at once if the backend has no check or HaAgent has managed the server before.
     /// </summary>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The node must not join.</exception>
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">The node must not join.</exception>
     public async Task WaitWhileServerRunsAsync(CancellationToken cancellationToken)
     {
         while (dcs.JoinCheck is not null && !wasManagedBefore)

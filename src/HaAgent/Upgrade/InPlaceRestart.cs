@@ -2,10 +2,10 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
 using HaAgent.Linux;
-using HaAgent.Runtime;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
+using HaAgent.Runtime.Status;
 using HaAgent.Settings;
 
 namespace HaAgent.Upgrade;

@@ -11,24 +11,27 @@ public class DependencyTests
     /// <summary>The projects that each project in <c>src</c> references.</summary>
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
-        ["HaAgent.Core"] = [],
+        ["HaAgent.Model"] = [],
+        ["HaAgent.Core"] = ["HaAgent.Model"],
+        ["HaAgent.Diagnostics"] = ["HaAgent.Core"],
+        ["HaAgent.Runtime"] = ["HaAgent.Diagnostics"],
         ["HaAgent.Linux"] = [],
-        ["HaAgent.Configuration"] = ["HaAgent.Core", "HaAgent.Linux", "HaAgent.Net"],
-        ["HaAgent.Net"] = ["HaAgent.Core", "HaAgent.Linux"],
-        ["HaAgent.Dcs"] = ["HaAgent.Core", "HaAgent.Net"],
+        ["HaAgent.Configuration"] = ["HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
+        ["HaAgent.Net"] = ["HaAgent.Linux", "HaAgent.Model"],
+        ["HaAgent.Dcs"] = ["HaAgent.Model", "HaAgent.Net"],
         ["HaAgent.Guard"] = ["HaAgent.Linux"],
         ["HaAgent.GuardProgram"] = ["HaAgent.Guard"],
-        ["HaAgent.Postgres"] = ["HaAgent.Core", "HaAgent.Guard", "HaAgent.Linux", "HaAgent.Net"],
-        ["HaAgent.Ctl"] = ["HaAgent.Configuration", "HaAgent.Core", "HaAgent.Dcs", "HaAgent.Net"],
+        ["HaAgent.Postgres"] = ["HaAgent.Guard", "HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
+        ["HaAgent.Ctl"] = ["HaAgent.Configuration", "HaAgent.Dcs", "HaAgent.Diagnostics", "HaAgent.Net"],
         ["HaAgent"] =
         [
             "HaAgent.Configuration",
-            "HaAgent.Core",
             "HaAgent.Dcs",
             "HaAgent.Guard",
             "HaAgent.Linux",
             "HaAgent.Net",
             "HaAgent.Postgres",
+            "HaAgent.Runtime",
         ],
     };
 
@@ -44,18 +47,16 @@ public class DependencyTests
             Assert.Equal(entry.Value, actual.Order(StringComparer.Ordinal));
         });
 
-    [Fact]
-    public void CoreUsesOnlyTheBaseLibraryAndLoggingAbstractions()
+    [Theory]
+    [InlineData("HaAgent.Model", false)]
+    [InlineData("HaAgent.Core", false)]
+    [InlineData("HaAgent.Diagnostics", true)]
+    [InlineData("HaAgent.Runtime", true)]
+    public void DeterministicProjectsUseNoLibraryForIo(string project, bool mayLog)
     {
-        var packages = Repository
-            .Project("HaAgent.Core")
-            .Descendants("PackageReference")
-            .Where(p => (string?)p.Attribute("PrivateAssets") != "all") // Analyzers are not run-time dependencies.
-            .Select(p => (string)p.Attribute("Include")!);
-        Assert.Equal(["Microsoft.Extensions.Logging.Abstractions"], packages);
-
-        var unexpected = AssemblyReferences(Assembly.Load("HaAgent.Core").Location)
-            .Where(name => name != "Microsoft.Extensions.Logging.Abstractions" && !IsPureBaseLibrary(name));
+        var unexpected = AssemblyReferences(Assembly.Load(project).Location)
+            .Where(name => !Allowed.ContainsKey(name) && !IsPureBaseLibrary(name))
+            .Where(name => !mayLog || name != "Microsoft.Extensions.Logging.Abstractions");
         Assert.Empty(unexpected);
     }
 

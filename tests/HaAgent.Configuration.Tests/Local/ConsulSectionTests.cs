@@ -3,7 +3,6 @@ using HaAgent.Configuration.Ctl;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Local;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Configuration.Tests.Local;
 

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Validation;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Tests.Options;
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Tests.Tls;
 

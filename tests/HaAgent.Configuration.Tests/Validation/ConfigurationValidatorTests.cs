@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Validation;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Configuration.Tests.Validation;

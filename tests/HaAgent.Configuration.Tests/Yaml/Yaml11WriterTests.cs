@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Configuration.Tests.Yaml;
 

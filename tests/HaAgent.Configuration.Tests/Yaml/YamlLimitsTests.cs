@@ -1,5 +1,5 @@
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Tests.Yaml;
 

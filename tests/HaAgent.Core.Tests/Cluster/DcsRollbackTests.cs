@@ -1,10 +1,10 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Cluster;
 

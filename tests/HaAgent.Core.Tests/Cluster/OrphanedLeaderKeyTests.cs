@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 
 namespace HaAgent.Core.Tests.Cluster;
 

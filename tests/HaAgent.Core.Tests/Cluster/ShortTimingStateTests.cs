@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Node;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Cluster;
 

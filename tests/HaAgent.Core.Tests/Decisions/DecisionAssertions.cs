@@ -1,8 +1,7 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 

@@ -1,9 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Decisions;
 

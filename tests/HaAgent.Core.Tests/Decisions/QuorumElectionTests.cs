@@ -1,9 +1,8 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
-using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Decisions;
 

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Election;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Core.Tests.Decisions;
 

@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Decisions.Examples;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 

@@ -1,9 +1,9 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Decisions.Examples;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 

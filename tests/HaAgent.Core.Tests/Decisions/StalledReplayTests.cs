@@ -1,6 +1,7 @@
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Repair;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Decisions;
 

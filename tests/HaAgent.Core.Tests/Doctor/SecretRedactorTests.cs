@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Doctor;
+using HaAgent.Model.Doctor;
 
 namespace HaAgent.Core.Tests.Doctor;
 

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Effects;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 

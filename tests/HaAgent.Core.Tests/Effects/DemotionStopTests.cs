@@ -1,6 +1,6 @@
-using HaAgent.Core.Effects;
-using HaAgent.Core.Settings;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 

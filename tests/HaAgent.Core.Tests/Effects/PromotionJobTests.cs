@@ -1,12 +1,13 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Effects;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Decisions;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 

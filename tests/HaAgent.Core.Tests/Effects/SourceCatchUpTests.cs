@@ -1,8 +1,9 @@
-using HaAgent.Core.Effects;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
-using static HaAgent.Core.Model.RemoteServerState;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Effects;
+using static HaAgent.Model.Values.RemoteServerState;
 
 namespace HaAgent.Core.Tests.Effects;
 

@@ -1,11 +1,12 @@
-using HaAgent.Core.Effects;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Node;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Rules.Fencing;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Effects;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Effects;

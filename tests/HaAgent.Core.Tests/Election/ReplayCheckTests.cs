@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Election;
 

@@ -1,11 +1,12 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Events;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Events;
 

@@ -1,10 +1,9 @@
 using System.Text.Json;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Settings;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using static HaAgent.Core.Tests.Explanations.SurveyBuilder;
 
 namespace HaAgent.Core.Tests.Explanations;

@@ -1,10 +1,10 @@
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Sync;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Explanations.SurveyBuilder;
 
 namespace HaAgent.Core.Tests.Explanations;

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Explanations;
 

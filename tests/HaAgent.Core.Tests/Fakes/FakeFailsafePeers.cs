@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Core.Tests.Fakes;
 

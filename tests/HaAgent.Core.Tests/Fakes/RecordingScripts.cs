@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Core.Tests.Fakes;
 

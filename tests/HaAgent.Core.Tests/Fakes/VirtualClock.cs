@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Threading;
 
 namespace HaAgent.Core.Tests.Fakes;
 

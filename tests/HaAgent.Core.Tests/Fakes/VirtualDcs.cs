@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Fakes;
 

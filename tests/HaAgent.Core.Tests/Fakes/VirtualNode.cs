@@ -1,13 +1,14 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Tests.Fakes;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Core.Tests.Formats;
 

@@ -1,6 +1,6 @@
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Core.Tests.Formats;
 

@@ -1,11 +1,11 @@
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Decisions.Examples;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,9 +1,11 @@
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

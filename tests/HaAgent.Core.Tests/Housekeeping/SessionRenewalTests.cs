@@ -1,9 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Node;
-using HaAgent.Core.Settings;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Housekeeping;

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Runtime.Housekeeping;
 using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
 namespace HaAgent.Core.Tests.Housekeeping;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

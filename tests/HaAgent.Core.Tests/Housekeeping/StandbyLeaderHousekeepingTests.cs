@@ -1,10 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,7 +1,8 @@
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Sync;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

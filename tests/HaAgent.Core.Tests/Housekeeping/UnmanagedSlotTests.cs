@@ -1,6 +1,6 @@
-using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

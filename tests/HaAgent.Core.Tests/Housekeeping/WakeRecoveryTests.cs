@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Housekeeping;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

@@ -1,8 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Fencing;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Leadership;

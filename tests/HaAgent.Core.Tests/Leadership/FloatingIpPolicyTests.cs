@@ -1,10 +1,11 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Core.Tests.Leadership;
 

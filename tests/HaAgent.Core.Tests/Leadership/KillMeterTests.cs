@@ -1,6 +1,6 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Fencing;
 
 namespace HaAgent.Core.Tests.Leadership;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Fencing;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 
 namespace HaAgent.Core.Tests.Leadership;
 

@@ -1,4 +1,4 @@
-using HaAgent.Core.Leadership;
+using HaAgent.Core.State.Lease;
 
 namespace HaAgent.Core.Tests.Leadership;
 

@@ -1,5 +1,6 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Leadership;

@@ -1,5 +1,6 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Fencing;
 
 namespace HaAgent.Core.Tests.Leadership;
 

@@ -1,4 +1,5 @@
-using HaAgent.Core.Leadership;
+using HaAgent.Core.State.Lease;
+using HaAgent.Runtime.Fencing;
 
 namespace HaAgent.Core.Tests.Leadership;
 

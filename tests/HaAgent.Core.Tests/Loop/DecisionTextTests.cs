@@ -1,8 +1,7 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Jobs;
+using HaAgent.Core.State.Failsafe;
 
 namespace HaAgent.Core.Tests.Loop;
 

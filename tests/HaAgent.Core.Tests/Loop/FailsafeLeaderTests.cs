@@ -1,7 +1,8 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Policy;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Loop;
 

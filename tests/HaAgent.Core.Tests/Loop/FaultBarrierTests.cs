@@ -1,15 +1,18 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Requests;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Sync;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;
@@ -207,7 +210,7 @@ public class FaultBarrierTests
         var ruleSets = Decider.RuleSets.Select(ruleSet =>
             ruleSet.Name == name ? ruleSet with { Rules = broken } : ruleSet
         );
-        return Decider.Decide(view, [.. ruleSets], new FaultBarrier(time, NullLogger.Instance));
+        return Decider.Decide(view, [.. ruleSets], new FaultBarrier(time, NullLogger.Instance).Report);
     }
 
     private static void AssertHealthy(VirtualNode node)

@@ -1,4 +1,4 @@
-using HaAgent.Core.Leadership;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Loop;

@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Loop;
 
 namespace HaAgent.Core.Tests.Loop;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Loop;
 

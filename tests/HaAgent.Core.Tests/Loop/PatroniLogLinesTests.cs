@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Loop;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Tests.Loop;

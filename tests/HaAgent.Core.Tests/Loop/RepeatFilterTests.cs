@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Tests.Loop;

@@ -1,10 +1,10 @@
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;

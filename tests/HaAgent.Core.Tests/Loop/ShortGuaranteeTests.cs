@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Core.Tests.Loop;
 

@@ -1,8 +1,9 @@
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Sync;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Replication;
 

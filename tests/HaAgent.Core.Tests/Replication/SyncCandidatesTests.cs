@@ -1,8 +1,8 @@
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Replication;
 

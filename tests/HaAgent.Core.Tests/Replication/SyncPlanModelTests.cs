@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Numerics;
-using HaAgent.Core.Replication;
+using HaAgent.Core.Rules.Sync;
 
 namespace HaAgent.Core.Tests.Replication;
 

@@ -1,4 +1,4 @@
-using HaAgent.Core.Replication;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Core.Tests.Replication;
 

@@ -1,10 +1,10 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Replication;
 

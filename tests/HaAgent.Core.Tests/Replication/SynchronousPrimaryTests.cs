@@ -1,7 +1,8 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Server;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Replication;
 

@@ -1,15 +1,18 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Effects;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Effects;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Requests;

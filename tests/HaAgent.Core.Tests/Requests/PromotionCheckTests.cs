@@ -1,7 +1,6 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
 
 namespace HaAgent.Core.Tests.Requests;
 

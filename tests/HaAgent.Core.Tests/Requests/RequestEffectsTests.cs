@@ -1,9 +1,11 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Effects;
 using HaAgent.Core.Node;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Core.Threading;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Effects;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Requests;

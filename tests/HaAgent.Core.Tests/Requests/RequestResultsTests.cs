@@ -1,8 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Requests;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Core.Tests.Requests;
 

@@ -1,11 +1,11 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
-using HaAgent.Core.Model;
-using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Decisions;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Requests;
 

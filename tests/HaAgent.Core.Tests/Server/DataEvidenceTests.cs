@@ -1,11 +1,12 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
-using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 using static HaAgent.Core.Tests.Fakes.ObservedNode;
 
 namespace HaAgent.Core.Tests.Server;

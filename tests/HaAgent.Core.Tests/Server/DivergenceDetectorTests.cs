@@ -1,5 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Repair;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Core.Tests.Server;
 

@@ -1,10 +1,10 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Core.Tests.Server;
 

@@ -1,9 +1,9 @@
-using HaAgent.Core.Formats;
 using HaAgent.Core.Node;
-using HaAgent.Core.Policy;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Core.Tests.Settings;
 

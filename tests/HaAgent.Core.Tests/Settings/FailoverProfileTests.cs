@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Core.Tests.Settings;
 

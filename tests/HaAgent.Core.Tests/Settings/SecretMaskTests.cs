@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Core.Tests.Settings;
 

@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Core.Tests.Status;
 

@@ -1,4 +1,4 @@
-using HaAgent.Core.Threading;
+using HaAgent.Runtime.Threading;
 
 namespace HaAgent.Core.Tests.Threading;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Tests.Commands;
 

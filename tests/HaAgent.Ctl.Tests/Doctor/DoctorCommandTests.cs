@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Checks;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Doctor;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using CsCheck;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Tests.Output;
 

@@ -1,8 +1,8 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Tests.Rest;
 

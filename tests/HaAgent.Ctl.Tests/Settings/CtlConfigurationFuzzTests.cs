@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using CsCheck;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Tests.Doubles;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Tests.Settings;
 

@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Caching;
 

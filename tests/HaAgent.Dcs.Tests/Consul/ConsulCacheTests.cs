@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Consul;
 

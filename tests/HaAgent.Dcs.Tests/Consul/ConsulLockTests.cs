@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 using static HaAgent.Dcs.Tests.Support.ConsulTestAgent;

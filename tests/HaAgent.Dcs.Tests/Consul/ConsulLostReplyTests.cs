@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Dcs.Tests.Consul;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 

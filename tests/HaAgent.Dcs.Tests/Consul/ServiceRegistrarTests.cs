@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Services;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 

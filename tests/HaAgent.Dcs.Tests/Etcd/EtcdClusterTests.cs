@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Grpc.Core;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Settings;
 using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests.Etcd;

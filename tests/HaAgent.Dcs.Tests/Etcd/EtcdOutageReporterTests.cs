@@ -1,8 +1,8 @@
 using Grpc.Core;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 

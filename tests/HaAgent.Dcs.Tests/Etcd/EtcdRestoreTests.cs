@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 

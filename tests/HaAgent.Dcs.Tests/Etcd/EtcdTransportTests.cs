@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 

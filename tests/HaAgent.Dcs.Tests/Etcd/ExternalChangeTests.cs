@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;

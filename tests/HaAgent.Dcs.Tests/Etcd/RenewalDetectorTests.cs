@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 

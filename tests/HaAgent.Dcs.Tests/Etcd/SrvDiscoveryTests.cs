@@ -1,12 +1,12 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,11 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Records;
 

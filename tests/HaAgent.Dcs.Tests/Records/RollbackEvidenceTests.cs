@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Records;
 

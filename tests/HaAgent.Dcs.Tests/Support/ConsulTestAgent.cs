@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 
 namespace HaAgent.Dcs.Tests.Support;

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Support;

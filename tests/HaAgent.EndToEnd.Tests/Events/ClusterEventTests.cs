@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Events;
+using HaAgent.Diagnostics.Events;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Model.Events;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;

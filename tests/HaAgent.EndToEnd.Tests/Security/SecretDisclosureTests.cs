@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 

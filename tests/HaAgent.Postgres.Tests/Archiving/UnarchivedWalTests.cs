@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Provisioning;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Replicas;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

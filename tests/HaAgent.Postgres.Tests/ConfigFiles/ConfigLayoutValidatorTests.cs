@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;

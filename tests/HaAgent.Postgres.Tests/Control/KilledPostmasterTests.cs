@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

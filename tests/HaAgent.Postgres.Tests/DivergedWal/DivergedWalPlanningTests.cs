@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Tests.Support;

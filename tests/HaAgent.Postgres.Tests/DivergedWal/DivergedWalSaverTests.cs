@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Effects;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Postgres.Wal;
+using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.DivergedWal;

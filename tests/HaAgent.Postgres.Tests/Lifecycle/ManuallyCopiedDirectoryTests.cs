@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 

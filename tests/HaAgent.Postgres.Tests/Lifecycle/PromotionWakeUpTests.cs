@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

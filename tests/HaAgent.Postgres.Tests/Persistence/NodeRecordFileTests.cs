@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Persistence;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing.Processes;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Tests.Support;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Effects;
-using HaAgent.Core.Replication;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;

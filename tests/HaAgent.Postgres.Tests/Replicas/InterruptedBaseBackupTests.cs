@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Replicas;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;

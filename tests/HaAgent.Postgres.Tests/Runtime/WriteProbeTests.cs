@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;

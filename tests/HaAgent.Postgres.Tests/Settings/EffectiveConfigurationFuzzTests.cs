@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Settings;

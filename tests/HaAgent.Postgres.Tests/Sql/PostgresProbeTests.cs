@@ -1,5 +1,5 @@
-using HaAgent.Core.Server;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;

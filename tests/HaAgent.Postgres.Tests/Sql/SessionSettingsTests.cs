@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Introspection;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Sql;

@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Repair;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Tests.Replicas;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 

@@ -1,5 +1,6 @@
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.StandbyClusters;

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Grpc.Core;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Tests.Etcd;

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 using Microsoft.Extensions.Logging.Abstractions;

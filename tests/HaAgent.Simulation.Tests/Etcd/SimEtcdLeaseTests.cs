@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Model.Cluster;
 using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Tests.Etcd;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Tests.Postgres;

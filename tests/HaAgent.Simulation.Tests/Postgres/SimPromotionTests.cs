@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Simulation.Tests.Postgres;
 

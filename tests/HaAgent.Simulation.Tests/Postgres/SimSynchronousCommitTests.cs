@@ -1,3 +1,4 @@
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Tests.Postgres;
@@ -64,7 +65,7 @@ public class SimSynchronousCommitTests
         var acks = 0;
         cluster.A.TryWrite("client", _ => acks++);
         cluster.RunFor(1);
-        cluster.A.Signal(Core.Server.StopMode.Fast, "test");
+        cluster.A.Signal(StopMode.Fast, "test");
         cluster.RunFor(10);
         Assert.Equal(0, acks);
     }

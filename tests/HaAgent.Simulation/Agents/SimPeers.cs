@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;

@@ -1,4 +1,5 @@
-using HaAgent.Core.Server;
+using HaAgent.Core.Node;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Simulation.Agents;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
 

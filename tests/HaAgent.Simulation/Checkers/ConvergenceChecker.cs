@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 

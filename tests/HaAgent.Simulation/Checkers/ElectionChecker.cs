@@ -1,6 +1,6 @@
 using System.Text.Json;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 

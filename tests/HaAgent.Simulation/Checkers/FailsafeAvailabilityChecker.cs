@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 

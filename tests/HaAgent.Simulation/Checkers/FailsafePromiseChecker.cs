@@ -1,7 +1,8 @@
 using System.Globalization;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;

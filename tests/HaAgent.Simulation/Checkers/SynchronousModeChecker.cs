@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;

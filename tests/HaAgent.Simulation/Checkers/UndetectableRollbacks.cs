@@ -1,7 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Server;
 using HaAgent.Dcs.Records;
 using HaAgent.Guard.Deadlines;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 

@@ -1,6 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Model.Cluster;
 using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Kernel;
 

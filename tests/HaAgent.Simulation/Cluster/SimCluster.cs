@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;

@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Server;
 using HaAgent.Guard.Deadlines;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;

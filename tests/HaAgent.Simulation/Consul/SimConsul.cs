@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Model.Cluster;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 using Mvccpb;

@@ -5,7 +5,7 @@ using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 using HaAgent.Simulation.Kernel;
-using LeaseId = HaAgent.Core.Cluster.LeaseId;
+using LeaseId = HaAgent.Model.Cluster.LeaseId;
 
 namespace HaAgent.Simulation.Etcd;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.State.Failsafe;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Faults;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Faults;

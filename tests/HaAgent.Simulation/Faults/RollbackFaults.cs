@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 

@@ -1,7 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Lease;
 using HaAgent.Guard.Deadlines;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Leadership;
+using HaAgent.Runtime.Fencing;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;

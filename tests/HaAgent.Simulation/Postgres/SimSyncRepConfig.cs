@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Simulation.Postgres;
 

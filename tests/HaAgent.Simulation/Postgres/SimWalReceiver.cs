@@ -1,4 +1,4 @@
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Server;
 using HaAgent.Simulation.Agents;
 using static HaAgent.Core.Reasons.ReasonId;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Status;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 
 namespace HaAgent.Simulation.Running;

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;

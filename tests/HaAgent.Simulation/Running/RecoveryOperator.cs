@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Etcdserverpb;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Scenarios;

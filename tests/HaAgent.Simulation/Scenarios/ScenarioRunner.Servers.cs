@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Faults;

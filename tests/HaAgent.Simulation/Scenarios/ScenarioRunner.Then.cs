@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Requests;
 using HaAgent.Guard.Deadlines;
+using HaAgent.Runtime.Requests;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Running;

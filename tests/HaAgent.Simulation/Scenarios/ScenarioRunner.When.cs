@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Etcdserverpb;
-using HaAgent.Core.Status;
+using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;

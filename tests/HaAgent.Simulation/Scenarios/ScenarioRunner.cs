@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;

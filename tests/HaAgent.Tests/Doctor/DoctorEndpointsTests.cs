@@ -1,7 +1,7 @@
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Status;
 using HaAgent.Doctor;
+using HaAgent.Model.Doctor;
 using HaAgent.Rest.Endpoints;
+using HaAgent.Runtime.Status;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

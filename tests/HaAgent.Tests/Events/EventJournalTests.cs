@@ -1,6 +1,7 @@
 using System.Text;
-using HaAgent.Core.Events;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Events;
+using HaAgent.Model.Events;
 using HaAgent.Postgres.Persistence;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;

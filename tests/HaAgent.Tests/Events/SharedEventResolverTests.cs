@@ -1,8 +1,9 @@
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Events;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
 using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Tests.Events;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Settings;
 using HaAgent.Guarding;
+using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

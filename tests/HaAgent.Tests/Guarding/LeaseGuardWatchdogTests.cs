@@ -1,9 +1,9 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Guarding;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Platform;
 using HaAgent.ProcessOptions;
-using HaAgent.Runtime;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Lease;
 using HaAgent.Guarding;
+using HaAgent.Model.Values;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;

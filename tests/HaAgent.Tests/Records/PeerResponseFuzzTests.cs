@@ -1,10 +1,11 @@
 using System.Net;
 using System.Text;
 using CsCheck;
-using HaAgent.Core.Election;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Rest.PeerClient;
 using static HaAgent.HostileInput;
 

@@ -1,8 +1,8 @@
 using CsCheck;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Tests.Records;
 

@@ -1,9 +1,9 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Server;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Records;

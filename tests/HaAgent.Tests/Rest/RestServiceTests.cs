@@ -1,5 +1,5 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Rest;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Routing.FloatingIp;
 
 namespace HaAgent.Tests.Routing;

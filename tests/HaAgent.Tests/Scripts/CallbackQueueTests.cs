@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Scripts;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Settings;

@@ -1,5 +1,5 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Settings;
 using HaAgent.Testing;

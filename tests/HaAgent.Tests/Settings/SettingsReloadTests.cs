@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Settings;

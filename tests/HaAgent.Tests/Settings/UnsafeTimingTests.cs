@@ -1,8 +1,8 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Runtime.Fencing;
 using HaAgent.Settings;
 using HaAgent.Testing;
 using Microsoft.Extensions.Logging.Abstractions;

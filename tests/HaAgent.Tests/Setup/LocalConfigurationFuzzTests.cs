@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
 using HaAgent.Configuration.Generating;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Tests.Setup;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.Setup;
 
 namespace HaAgent.Tests.Setup;

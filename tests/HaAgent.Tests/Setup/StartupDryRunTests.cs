@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Setup;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Startup;
 using HaAgent.Testing;

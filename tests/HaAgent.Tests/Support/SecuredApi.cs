@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Status;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Support;

@@ -1,12 +1,12 @@
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings.Dynamic;
-using HaAgent.Core.Status;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Rest;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
 using HaAgent.Testing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using HaAgent.Runtime;
+using HaAgent.Platform;
 
 namespace HaAgent.Tests.Support;
 

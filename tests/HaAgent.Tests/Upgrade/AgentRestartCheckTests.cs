@@ -1,6 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Runtime.Status;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Time.Testing;
 

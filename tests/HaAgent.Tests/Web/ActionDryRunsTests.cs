@@ -1,4 +1,4 @@
-using HaAgent.Core.Explanations;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Web.Actions;
 using HaAgent.Web.Monitoring;
 

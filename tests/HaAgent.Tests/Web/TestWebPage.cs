@@ -1,10 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Ports;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using HaAgent.Web;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using HaAgent.Web.Hosting;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Doctor;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Explanations;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Diagnostics.Explanations;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

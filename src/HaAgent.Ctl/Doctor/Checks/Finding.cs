@@ -1,6 +1,6 @@
 using System.Globalization;
-using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Doctor;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

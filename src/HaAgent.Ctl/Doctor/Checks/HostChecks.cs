@@ -1,6 +1,6 @@
 using System.Globalization;
-using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Doctor;
 using static HaAgent.Ctl.Doctor.Checks.CheckSteps;
 
 namespace HaAgent.Ctl.Doctor.Checks;

@@ -1,10 +1,8 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Members;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

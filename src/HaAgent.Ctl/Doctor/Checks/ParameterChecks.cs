@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Doctor;
 using HaAgent.Ctl.Doctor.Gathering;
+using HaAgent.Model.Doctor;
 using static HaAgent.Ctl.Doctor.Checks.CheckSteps;
 
 namespace HaAgent.Ctl.Doctor.Checks;

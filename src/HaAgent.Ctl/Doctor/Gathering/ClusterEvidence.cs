@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Doctor.Gathering;
 

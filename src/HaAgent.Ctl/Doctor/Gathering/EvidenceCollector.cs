@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Doctor.Gathering;
 

@@ -4,14 +4,14 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Settings;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Doctor.Reporting;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Consul.Client;

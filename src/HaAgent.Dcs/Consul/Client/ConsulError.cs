@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Net;
 
 namespace HaAgent.Dcs.Consul.Client;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Client;
 

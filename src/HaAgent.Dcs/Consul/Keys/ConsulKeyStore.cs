@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Keys;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Consul.Keys;
 

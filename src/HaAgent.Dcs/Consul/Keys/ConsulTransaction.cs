@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Consul.Client;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Consul.Keys;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Locking;
 

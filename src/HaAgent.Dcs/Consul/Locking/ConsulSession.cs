@@ -1,10 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Consul.Locking;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Options;
 
@@ -53,7 +53,7 @@ public sealed record ConsulOptions
     /// <param name="scope">The cluster name.</param>
     /// <param name="namespace">The key prefix; null or empty means <c>service</c>.</param>
     /// <param name="memberName">This member's name; empty for <c>haagentctl</c>.</param>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// A setting is malformed, contradicts another one, or refers to an unusable file.
     /// </exception>
     public static ConsulOptions Read(JsonObject section, string scope, string? @namespace, string memberName) =>

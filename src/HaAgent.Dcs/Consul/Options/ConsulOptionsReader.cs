@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Options;
 

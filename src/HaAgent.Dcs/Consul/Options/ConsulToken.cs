@@ -1,4 +1,4 @@
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Dcs.Consul.Options;
 

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Services;
 

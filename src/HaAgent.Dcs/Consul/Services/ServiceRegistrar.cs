@@ -1,8 +1,8 @@
 using System.Threading.Channels;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Consul.Services;

@@ -1,7 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
@@ -9,6 +7,8 @@ using HaAgent.Dcs.Consul.Locking;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Services;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Consul.Validation;

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.Caching;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.Client;
 

@@ -1,13 +1,13 @@
 using Etcdserverpb;
 using Grpc.Core;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;

@@ -1,6 +1,4 @@
 using Etcdserverpb;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Discovery;
 using HaAgent.Dcs.Etcd.Endpoints;
@@ -8,6 +6,8 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
 

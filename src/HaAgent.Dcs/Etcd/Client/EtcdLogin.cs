@@ -1,10 +1,10 @@
 using Etcdserverpb;
 using Grpc.Core;
-using HaAgent.Core.Settings;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;

@@ -1,8 +1,8 @@
 using Etcdserverpb;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;

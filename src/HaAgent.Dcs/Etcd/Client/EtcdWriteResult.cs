@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Etcd.Client;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.Endpoints;
 

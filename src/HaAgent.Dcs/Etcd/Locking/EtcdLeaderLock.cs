@@ -1,8 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Etcdserverpb;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Caching;
 using HaAgent.Dcs.Etcd.Client;
@@ -11,6 +8,9 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 using Mvccpb;
 

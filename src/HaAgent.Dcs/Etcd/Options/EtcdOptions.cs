@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.Options;
 
@@ -60,7 +60,7 @@ public sealed class EtcdOptions
     /// <param name="namespace">The key prefix; null or empty means <c>service</c>.</param>
     /// <param name="memberName">This member's name; empty for <c>haagentctl</c>.</param>
     /// <param name="sectionName">The name of the section, for error messages.</param>
-    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// A setting is missing or malformed, or refers to an unusable file.
     /// </exception>
     public static EtcdOptions Read(

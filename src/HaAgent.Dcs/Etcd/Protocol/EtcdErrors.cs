@@ -1,6 +1,6 @@
 using Grpc.Core;
-using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Etcd.Protocol;
 

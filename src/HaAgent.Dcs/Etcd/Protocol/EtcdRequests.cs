@@ -1,9 +1,9 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd.Protocol;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.AccessControl;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using HaAgent.Configuration.Options;
+using HaAgent.Platform;
 using HaAgent.Rest.Http;
-using HaAgent.Runtime;
 
 namespace HaAgent.Rest.AccessControl;
 

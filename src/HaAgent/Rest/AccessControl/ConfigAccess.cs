@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.AccessControl;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.AccessControl;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using HaAgent.Core.Cluster;
-using HaAgent.Runtime;
+using HaAgent.Model.Cluster;
+using HaAgent.Platform;
 
 namespace HaAgent.Rest.AccessControl;
 

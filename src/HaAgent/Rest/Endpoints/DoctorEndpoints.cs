@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest.Endpoints;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using HaAgent.Core.Events;
-using HaAgent.Core.Formats;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Events;
+using HaAgent.Model.Formats;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 

@@ -1,14 +1,15 @@
 using System.Globalization;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Rest.Status;
+using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Rest.Endpoints;
 

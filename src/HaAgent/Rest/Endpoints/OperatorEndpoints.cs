@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Rest.Status;

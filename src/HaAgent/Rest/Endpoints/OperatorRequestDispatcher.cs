@@ -1,5 +1,6 @@
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Rest.Http;
+using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Rest.Endpoints;
 

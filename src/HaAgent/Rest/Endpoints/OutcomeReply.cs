@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Endpoints;

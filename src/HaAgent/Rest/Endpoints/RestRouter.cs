@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Events;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Doctor;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Formats;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Rest.Status;

@@ -1,5 +1,5 @@
 using System.Net;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Http;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Requests;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 

@@ -1,9 +1,10 @@
 using System.Globalization;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest.Metrics;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Status;
 
 namespace HaAgent.Rest.Metrics;

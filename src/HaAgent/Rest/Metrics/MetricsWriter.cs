@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Metrics;
 

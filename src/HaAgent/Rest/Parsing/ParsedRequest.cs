@@ -1,4 +1,4 @@
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 
 namespace HaAgent.Rest.Parsing;
 

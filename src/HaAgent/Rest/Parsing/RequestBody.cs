@@ -1,5 +1,5 @@
 using System.Text.Json;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Parsing;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Parsing;
 

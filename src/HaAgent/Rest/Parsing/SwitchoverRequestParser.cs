@@ -1,9 +1,9 @@
 using System.Text.Json;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Parsing;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
-using HaAgent.Core.Election;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Rest.PeerClient;
 

@@ -3,13 +3,15 @@ using System.Collections.Immutable;
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
 using HaAgent.Rest.WalTransfer;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Rest.PeerClient;
 

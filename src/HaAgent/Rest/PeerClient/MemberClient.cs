@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 using HaAgent.Rest.Tls;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Rest.Status;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Server;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
 
 namespace HaAgent.Rest.Status;
 

@@ -1,9 +1,9 @@
 using System.Text.Json;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest.Status;
 

@@ -1,9 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest.Status;
 

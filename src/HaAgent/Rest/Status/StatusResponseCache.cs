@@ -1,7 +1,7 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest.Status;
 

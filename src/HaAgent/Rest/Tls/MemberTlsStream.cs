@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Rest.Tls;
 

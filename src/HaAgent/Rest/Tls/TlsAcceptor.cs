@@ -1,9 +1,9 @@
 using System.Net;
 using System.Security.Authentication;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Tls;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.WalTransfer;
 

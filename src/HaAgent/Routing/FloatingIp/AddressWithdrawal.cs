@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Net;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Routing.FloatingIp;
 

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Linux;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Routing.FloatingIp;
 

@@ -4,10 +4,10 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
 using HaAgent.Linux;
-using HaAgent.Runtime;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
 
 namespace HaAgent.Routing.FloatingIp;
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
 using HaAgent.Events;
 using HaAgent.Linux;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.FloatingIp;
 

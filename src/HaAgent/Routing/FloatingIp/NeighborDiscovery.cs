@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Routing.FloatingIp;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
 using HaAgent.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.HaProxy;
 

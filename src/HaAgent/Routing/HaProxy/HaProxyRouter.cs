@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Status;
 using HaAgent.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.HaProxy;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Routing.HaProxy;
 

@@ -1,10 +1,10 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Status;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.HaProxy;
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Net;
 
 namespace HaAgent.Routing.HaProxy;

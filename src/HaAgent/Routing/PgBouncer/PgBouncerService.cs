@@ -1,8 +1,9 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.PgBouncer;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.PgBouncer;
 
 namespace HaAgent.Routing.PgBouncer;

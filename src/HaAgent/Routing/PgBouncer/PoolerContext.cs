@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Status;
 using HaAgent.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.PgBouncer;
 

@@ -1,5 +1,5 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Cluster.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 
 namespace HaAgent.Routing.PgBouncer;
 

@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.PgBouncer;
 
@@ -36,7 +35,7 @@ internal sealed class PoolerPauser(
     /// <summary>At least half of the limit is left for the switchover or the restart itself.</summary>
     private TimeSpan DrainTimeout => options.PauseTimeout < _limit / 2 ? options.PauseTimeout : _limit / 2;
 
-    /// <inheritdoc cref="HaAgent.Core.Server.IConnectionPoolers.PauseAsync"/>
+    /// <inheritdoc cref="HaAgent.Runtime.Ports.IConnectionPoolers.PauseAsync"/>
     public async Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
     {
         if (context.Cluster is not { } cluster)

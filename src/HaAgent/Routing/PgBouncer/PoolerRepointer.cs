@@ -1,8 +1,8 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
+using HaAgent.Core.Node;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
-using HaAgent.Runtime;
 
 namespace HaAgent.Routing.PgBouncer;
 

@@ -1,7 +1,7 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
-using HaAgent.Runtime;
 
 namespace HaAgent.Routing.PgBouncer;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Values;
 using HaAgent.Web.Monitoring;
 
 namespace HaAgent.Web.Actions;

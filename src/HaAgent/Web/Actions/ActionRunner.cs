@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Doctor;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Web.Hosting;
 using HaAgent.Web.Monitoring;
 

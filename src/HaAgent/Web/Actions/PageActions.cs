@@ -1,4 +1,4 @@
-using HaAgent.Core.Explanations;
+using HaAgent.Diagnostics.Explanations;
 
 namespace HaAgent.Web.Actions;
 

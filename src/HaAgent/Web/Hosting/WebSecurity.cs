@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Rest;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;

@@ -1,5 +1,5 @@
-using HaAgent.Core.Model;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Web.Monitoring;
 

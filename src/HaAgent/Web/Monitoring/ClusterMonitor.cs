@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Web.Monitoring;
 

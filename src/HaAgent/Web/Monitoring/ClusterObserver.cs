@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Events;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Web.Monitoring;
 

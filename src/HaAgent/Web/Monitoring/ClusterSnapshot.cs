@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Events;
-using HaAgent.Core.Explanations;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Events;
 
 namespace HaAgent.Web.Monitoring;
 

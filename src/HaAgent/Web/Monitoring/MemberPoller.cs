@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Events;
-using HaAgent.Core.Explanations;
-using HaAgent.Core.Model;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Web.Monitoring;
 

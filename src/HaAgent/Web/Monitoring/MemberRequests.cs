@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Tls;
 

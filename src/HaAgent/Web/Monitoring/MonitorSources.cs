@@ -1,5 +1,6 @@
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Status;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Web.Monitoring;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Tests.Decisions.Examples;
 

@@ -1,7 +1,6 @@
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Operations;
-using HaAgent.Core.Rules;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 

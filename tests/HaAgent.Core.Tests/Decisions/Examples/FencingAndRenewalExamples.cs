@@ -1,7 +1,7 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

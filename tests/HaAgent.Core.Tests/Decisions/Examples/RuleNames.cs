@@ -1,4 +1,3 @@
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Reasons;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

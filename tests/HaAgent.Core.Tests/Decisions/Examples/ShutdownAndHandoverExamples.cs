@@ -1,10 +1,10 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

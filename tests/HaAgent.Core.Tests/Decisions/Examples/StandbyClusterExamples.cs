@@ -1,9 +1,10 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Operations;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

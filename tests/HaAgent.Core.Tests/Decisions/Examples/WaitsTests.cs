@@ -1,8 +1,7 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 

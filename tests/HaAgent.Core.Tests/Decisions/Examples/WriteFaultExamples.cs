@@ -1,9 +1,10 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Election;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Operations;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Server;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

@@ -1,6 +1,7 @@
 using System.Text;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 
@@ -166,7 +167,7 @@ public class AccessRulesTests
     public async Task NamesTheListenSetting_WhenPortIsInUse()
     {
         await using var other = await TestApiServer.StartAsync();
-        var error = await Assert.ThrowsAsync<HaAgent.Core.Settings.ConfigurationException>(() =>
+        var error = await Assert.ThrowsAsync<ConfigurationException>(() =>
             TestApiServer.StartAsync(status: null, TestApiServer.Options with { ListenPort = other.Port })
         );
         Assert.StartsWith(

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using CsCheck;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Settings;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Tests.Rest.AccessControl;
 

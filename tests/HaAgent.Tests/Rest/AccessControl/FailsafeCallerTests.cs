@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Status;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.AccessControl;

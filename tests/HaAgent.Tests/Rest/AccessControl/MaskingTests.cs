@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.AccessControl;

@@ -1,5 +1,5 @@
 using CsCheck;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

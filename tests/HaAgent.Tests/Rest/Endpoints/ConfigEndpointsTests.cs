@@ -1,4 +1,4 @@
-using HaAgent.Core.Cluster;
+using HaAgent.Model.Cluster;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

@@ -1,4 +1,4 @@
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

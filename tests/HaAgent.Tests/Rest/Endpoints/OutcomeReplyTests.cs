@@ -1,4 +1,4 @@
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
 using HaAgent.Rest.Endpoints;
 
 namespace HaAgent.Tests.Rest.Endpoints;

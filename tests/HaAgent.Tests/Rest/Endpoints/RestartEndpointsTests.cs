@@ -1,6 +1,6 @@
 using System.Text.Json;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Parsing;
 using HaAgent.Tests.Support;
 

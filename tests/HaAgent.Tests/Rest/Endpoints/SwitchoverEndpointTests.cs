@@ -1,8 +1,9 @@
 using System.Text.Json;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Parsing;
+using HaAgent.Runtime.Requests;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

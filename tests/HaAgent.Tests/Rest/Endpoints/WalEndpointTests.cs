@@ -1,6 +1,6 @@
 using System.Text;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Values;
 using HaAgent.Rest.WalTransfer;
 using HaAgent.Tests.Support;
 

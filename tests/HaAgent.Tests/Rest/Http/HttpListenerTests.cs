@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using HaAgent.Core.Model;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Tls;
 using HaAgent.Testing;

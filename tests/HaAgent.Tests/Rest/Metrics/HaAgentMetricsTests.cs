@@ -1,7 +1,7 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.Status;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Metrics;

@@ -1,12 +1,11 @@
 using System.Text.Json;
 using CsCheck;
-using HaAgent.Core.Cluster.Records;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Housekeeping;
-using HaAgent.Core.Model;
-using HaAgent.Core.Requests;
-using HaAgent.Core.Settings;
+using HaAgent.Core.State.Requests;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Rest.Status;

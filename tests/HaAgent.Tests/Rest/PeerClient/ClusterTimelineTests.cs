@@ -1,6 +1,7 @@
 using System.Text;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Values;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.PeerClient;

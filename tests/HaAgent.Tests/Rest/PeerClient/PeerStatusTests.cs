@@ -3,8 +3,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Election;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Election;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

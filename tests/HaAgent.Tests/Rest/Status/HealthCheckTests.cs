@@ -1,6 +1,6 @@
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Core.Node;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Formats;
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Rest.Status;
 using HaAgent.Tests.Support;
 

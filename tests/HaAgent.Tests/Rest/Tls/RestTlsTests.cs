@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;

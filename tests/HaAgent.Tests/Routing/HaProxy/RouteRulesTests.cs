@@ -1,9 +1,9 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
-using HaAgent.Core.Server;
-using HaAgent.Core.Status;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Routing.HaProxy;
+using HaAgent.Runtime.Status;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Configuration.Local;
-using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Testing;
 using HaAgent.Tests.Setup;
 

@@ -1,4 +1,0 @@
-namespace HaAgent.Core.Model;
-
-/// <summary>A server parameter whose new value takes effect at the next restart.</summary>
-public sealed record PendingParameter(string Name, string OldValue, string NewValue);

@@ -1,0 +1,10 @@
+namespace HaAgent.Core.Node;
+
+/// <summary>The state of the connection pooler on this host.</summary>
+/// <param name="IsUp">Whether the pooler responds, even if only to reject the agent's login.</param>
+/// <param name="FollowsLeader">
+/// Whether the pooler is known to point to the last leader that accepted writes. Always true for a pooler that the
+/// agent only monitors.
+/// </param>
+/// <param name="Problem">A message without secrets for the member record, or null.</param>
+public sealed record PoolerReading(bool IsUp, bool FollowsLeader, string? Problem);

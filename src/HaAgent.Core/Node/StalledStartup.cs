@@ -1,0 +1,34 @@
+namespace HaAgent.Core.Node;
+
+/// <summary>
+/// Detects a server whose startup makes no progress, for example because the WAL that it needs is gone.
+/// </summary>
+internal static class StalledStartup
+{
+    /// <summary>Long enough for several attempts to get WAL, and for a slow <c>restore_command</c>.</summary>
+    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(30);
+
+    /// <summary>Progress is measured once per <c>loop_wait</c>, and one sample may miss it.</summary>
+    private const int MinCycles = 3;
+
+    /// <summary>Returns the problem and what to do about it, or null if the startup is not stalled.</summary>
+    public static string? Describe(NodeView view)
+    {
+        if (!view.IsRunning() || view.Sql() is not null || view.Postgres.Startup is not { } startup)
+        {
+            return null;
+        }
+
+        var duration = view.At - startup.AdvancedAt;
+        if (duration < MinDuration || duration < view.Settings.LoopWait * MinCycles)
+        {
+            return null;
+        }
+
+        var position = startup.WalSegment is { } segment ? $" at the WAL segment {segment}" : "";
+        var problem = $"PostgreSQL is starting but makes no progress{position}; see the PostgreSQL log";
+        return view.Directory() is { HasStandbySignal: true }
+            ? $"{problem}. If the WAL that it needs was removed, restore that WAL or run haagentctl reinit"
+            : problem;
+    }
+}

@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.Rules.Repair;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Bootstrapping;
+
+/// <summary>
+/// Rules for a node without a data directory: bootstrap the cluster, create a replica, or wait for a leader.
+/// </summary>
+internal static class EmptyDirectoryRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("E10", "Leave the data directory empty during a pause.", WaitIfPaused),
+        new(
+            "E15",
+            "Delete the initialize key that this node's interrupted bootstrap left behind.",
+            DeleteAbandonedInitializeKey
+        ),
+        new(
+            "E18",
+            "After a rollback of the DCS, wait for the primary to reclaim the lock instead of bootstrapping.",
+            WaitForReclaim
+        ),
+        new("E20", "Try to acquire the initialize key if the cluster does not exist yet.", TryToBootstrap),
+        new(
+            "E40",
+            "Create a replica from the leader or a clonefrom member, with a backoff after a failure.",
+            CreateReplica
+        ),
+        new(
+            "E50",
+            "Create a replica without a leader if a replica creation method supports that.",
+            CreateReplicaWithoutLeader
+        ),
+        new("E90", "Wait for a leader.", WaitForLeader),
+    ];
+
+    /// <summary>The states that a member publishes between initdb and its first leader key.</summary>
+    private static readonly ImmutableArray<PostgresState> BootstrapStates =
+    [
+        PostgresState.InitializingNewCluster,
+        PostgresState.CreatingReplica,
+        PostgresState.RunningCustomBootstrap,
+        PostgresState.Starting,
+        PostgresState.StartingAfterCustomBootstrap,
+        PostgresState.Running,
+    ];
+
+    private static Decision? WaitIfPaused(NodeView view) =>
+        view.IsPaused() ? new Wait(ReasonId.DirectoryEmptyInPause) : null;
+
+    private static Decision? DeleteAbandonedInitializeKey(NodeView view)
+    {
+        // An empty initialize key means that a bootstrap is in progress.
+        if (!view.State.HasAbandonedBootstrap || view.Cluster is not { Leader: null, Initialize: "" } cluster)
+        {
+            return null;
+        }
+
+        // This node was interrupted while bootstrapping and has removed its incomplete data directory. Unless another
+        // member is bootstrapping now, the key is left over from this node's attempt.
+        var isAnotherBootstrapping = cluster.Members.Any(member =>
+            member.Name != view.Self && MayBeBootstrapping(member)
+        );
+        return isAnotherBootstrapping ? null : new DeleteInitializeKey(ReasonId.BootstrapAbandoned);
+    }
+
+    private static Decision? WaitForReclaim(NodeView view) =>
+        view.Cluster is { Leader: null, Initialize: null } ? LockReclaim.WaitForPrimary(view) : null;
+
+    private static Decision? TryToBootstrap(NodeView view)
+    {
+        if (view.Cluster is not { Leader: null, Initialize: null } cluster || IsClusterKnownToExist(view))
+        {
+            return null;
+        }
+
+        if (
+            !view.Settings.CanBootstrap
+            || Disqualification.Find(view) is not null
+            || view.GetFailsafePromise() is not null
+        )
+        {
+            return null;
+        }
+
+        // Wait until this node's member key exists. The creation of the initialize key is tied to the member key, so
+        // that this node can still find out whether it owns the initialize key if the DCS response is lost.
+        return cluster.FindMember(view.Self) is null
+            ? new Wait(ReasonId.AcquiringInitializeKey)
+            : new CreateInitializeKey(ReasonId.AcquiringInitializeKey);
+    }
+
+    private static Decision? CreateReplica(NodeView view)
+    {
+        if (ReplicaPlanner.GetRetryTime(view) is { } retryAt && view.At < retryAt)
+        {
+            return new Wait(ReasonId.RepairBackoff, retryAt);
+        }
+
+        return ReplicaPlanner.TryCreate(view);
+    }
+
+    private static Decision? CreateReplicaWithoutLeader(NodeView view) => ReplicaPlanner.TryCreateWithoutLeader(view);
+
+    private static Decision? WaitForLeader(NodeView view) => new Wait(ReasonId.WaitingForLeader);
+
+    private static bool MayBeBootstrapping(Member member) =>
+        member.State is { } state && BootstrapStates.Contains(state);
+
+    /// <summary>Returns whether a member that this node has seen may still have data, or is running.</summary>
+    /// <remarks>
+    /// The node must then not bootstrap a second cluster: the initialize key might be missing merely because the DCS
+    /// lost its data.
+    /// </remarks>
+    private static bool IsClusterKnownToExist(NodeView view) =>
+        (view.State.Dcs.HasJoined && !AreAllDirectoriesEmpty(view))
+        || view.Cluster?.Members.Any(member => member.Name != view.Self && HasRunningServer(member)) == true;
+
+    /// <summary>Returns whether all present members, and all under the last leader, report having no data.</summary>
+    private static bool AreAllDirectoriesEmpty(NodeView view) =>
+        view is { Cluster: { } cluster, State.Dcs.LastWithLeader: { LeaderMember: { } leader } last }
+        && last.Members.Concat(cluster.Members)
+            .Append(leader)
+            .All(member => cluster.FindMember(member.Name) is { Role: PostgresRole.Uninitialized });
+
+    private static bool HasRunningServer(Member member) => member.IsRunning || member.State == PostgresState.Diverged;
+}

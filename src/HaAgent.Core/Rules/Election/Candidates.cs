@@ -1,0 +1,323 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Election;
+
+/// <summary>
+/// Selects the members to poll in an election or a switchover, and decides whether their responses are recent enough to
+/// use.
+/// </summary>
+internal static class Candidates
+{
+    /// <summary>How long the responses of a completed poll remain usable.</summary>
+    public static readonly TimeSpan MaxResponseAge = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long to wait for a peer's response.</summary>
+    public static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// How long replicas may need to connect to a new or restarted primary: twice the default
+    /// <c>wal_retrieve_retry_interval</c>.
+    /// </summary>
+    public static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often a switchover checks again for a candidate that is not ready yet.</summary>
+    public static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
+    /// How long an election waits for the previous leader's response. This is shorter than <see cref="PollTimeout"/>,
+    /// because that leader has probably failed.
+    /// </summary>
+    private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Replaces <see cref="FormerLeaderTimeout"/> after a short lease has expired. A lost host never responds, so the
+    /// whole wait is added to the outage. A host that is up responds or refuses the connection within a few round
+    /// trips, and short timing presupposes a fast network.
+    /// </summary>
+    private static readonly TimeSpan ExpiredShortLeaseTimeout = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>
+    /// How long this node waits for an equal but preferable candidate to acquire the lock. That candidate needs time
+    /// for one round of peer polls.
+    /// </summary>
+    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Returns the other candidates of an election, sorted by name. They come from the current DCS snapshot and from
+    /// the last snapshot that had a leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetOthers(NodeView view)
+    {
+        var candidates = new SortedDictionary<string, PeerAddress>(StringComparer.Ordinal);
+        AddMembers(candidates, view.State.Dcs.LastWithLeader, view);
+        AddMembers(candidates, view.Cluster, view);
+        return [.. candidates.Values];
+    }
+
+    /// <summary>
+    /// Returns the other candidates except those that synchronous mode excludes. An election waits for responses only
+    /// from the returned members.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetElectable(NodeView view) =>
+        GetOthers(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
+
+    /// <summary>Returns the members that could take over from this node.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="requested">The only member to consider, or <see cref="NodeName.None"/> for all members.</param>
+    public static ImmutableArray<PeerAddress> GetFailoverTargets(NodeView view, NodeName requested)
+    {
+        if (view.Cluster is not { } cluster)
+        {
+            return [];
+        }
+
+        return
+        [
+            .. from member in cluster.Members
+            where member.Name != view.Self && member.ApiUrl is not null && !member.Tags.NoFailover
+            where requested.IsNone || member.Name == requested
+            select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
+        ];
+    }
+
+    /// <summary>Returns all members that could take over from this node.</summary>
+    public static ImmutableArray<PeerAddress> GetAllFailoverTargets(NodeView view) =>
+        GetFailoverTargets(view, NodeName.None);
+
+    /// <summary>
+    /// Like <see cref="GetFailoverTargets"/>, but omits the members that synchronous mode excludes from an election.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetSwitchoverTargets(NodeView view, NodeName requested = default) =>
+        GetFailoverTargets(view, requested).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
+
+    /// <summary>
+    /// Returns a decision to poll the members if their responses are stale, or to wait for a poll in progress.
+    /// </summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="peers">The members to poll.</param>
+    /// <param name="since">Polls from before this instant are ignored.</param>
+    /// <param name="reason">The reason for the returned decision.</param>
+    /// <returns>The decision, or null if there is no poll to wait for and every member has a recent result.</returns>
+    public static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, Instant since, Reason reason)
+    {
+        if (view.State.Peers.PollingSince is { } pollStart && view.At < pollStart + PollTimeout)
+        {
+            return new Decision.Wait(reason, pollStart + PollTimeout);
+        }
+
+        return AreFresh(view, peers, since) ? null : new Decision.PollPeers(peers, PollTimeout, reason);
+    }
+
+    /// <summary>
+    /// Returns whether all <paramref name="peers"/> were polled recently, and not before <paramref name="since"/>.
+    /// </summary>
+    /// <remarks>
+    /// The age limit includes the poll timeout. Otherwise the responses of the reachable members would always be too
+    /// old by the time an unreachable member has timed out.
+    /// </remarks>
+    public static bool AreFresh(NodeView view, ImmutableArray<PeerAddress> peers, Instant since) =>
+        peers.All(peer => IsFresh(view, peer.Name, since));
+
+    public static bool IsFresh(NodeView view, NodeName name, Instant since) =>
+        view.State.Peers.Readings.TryGetValue(name, out var reading)
+        && reading.PolledAt >= since
+        && view.At < reading.PolledAt + PollTimeout + MaxResponseAge;
+
+    /// <summary>
+    /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
+    /// after <paramref name="since"/>. A poll that failed also counts. The previous leader is skipped after
+    /// <see cref="GetFormerLeaderTimeout"/>.
+    /// </summary>
+    public static bool HaveAllBeenPolled(NodeView view, Instant since)
+    {
+        var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
+        var hasFormerLeaderTimedOut =
+            view.State.Peers.PollingSince is { } pollStart && view.At >= pollStart + GetFormerLeaderTimeout(view);
+        var members = GetElectable(view);
+        return view.Postgres.Sql is SqlReading.Answered sql
+            && sql.QueriedAt >= since
+            && AreFresh(
+                view,
+                hasFormerLeaderTimedOut ? members.RemoveAll(peer => peer.Name == formerLeader) : members,
+                since
+            );
+    }
+
+    /// <summary>
+    /// Returns whether the leader is so new that the other members may still be restarting, connecting to it, or
+    /// waiting to be added to <c>/sync</c>.
+    /// </summary>
+    public static bool MayBeReconnecting(NodeView view) =>
+        !view.IsLeaderless()
+        && (
+            view.At < view.State.Dcs.LeaderChangedAt + ReconnectTimeout
+            || view.At < view.State.Server.PromotedAt + ReconnectTimeout
+        );
+
+    /// <summary>Returns whether no poll is in progress, and a member's result is older than the interval.</summary>
+    public static bool IsRecheckDue(NodeView view, ImmutableArray<PeerAddress> peers) =>
+        view.State.Peers.PollingSince is null && !AreFresh(view, peers, since: view.At - RecheckInterval);
+
+    /// <summary>Returns the next time at which to check on the poll in progress.</summary>
+    public static Instant GetNextCheckTime(NodeView view)
+    {
+        var pollStart = view.State.Peers.PollingSince ?? view.At;
+        var formerLeaderDeadline = pollStart + GetFormerLeaderTimeout(view);
+        if (view.At < formerLeaderDeadline)
+        {
+            return formerLeaderDeadline;
+        }
+
+        // A poll that another rule started may outlast PollTimeout. In that case, keep checking at short intervals.
+        return view.At < pollStart + PollTimeout ? pollStart + PollTimeout : view.At + MaxResponseAge;
+    }
+
+    /// <summary>Returns the result of the last poll of a member, or null if there is none.</summary>
+    public static PeerReading? GetReading(NodeView view, NodeName name) =>
+        view.State.Peers.Readings.GetValueOrDefault(name);
+
+    /// <summary>
+    /// Returns the <paramref name="peers"/> that can take over. Such a peer is a healthy replica that passes
+    /// <c>check_timeline</c> and has reached <paramref name="target"/>. If the target is unknown,
+    /// <c>maximum_lag_on_failover</c> applies instead.
+    /// </summary>
+    public static ImmutableArray<NodeName> GetPeersAbleToTakeOver(
+        NodeView view,
+        ImmutableArray<PeerAddress> peers,
+        Lsn target
+    ) => [.. peers.Select(peer => peer.Name).Where(name => !FindTakeoverObstacles(view, name, target).Any())];
+
+    /// <summary>Returns every reason why <see cref="GetPeersAbleToTakeOver"/> omits a member.</summary>
+    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(NodeView view, NodeName name, Lsn target) =>
+        CandidateRanking.FindTakeoverObstacles(
+            GetReading(view, name),
+            target,
+            GetLagReference(view, name),
+            view.Settings.MaximumLagOnFailover,
+            GetRequiredTimeline(view)
+        );
+
+    /// <summary>
+    /// Returns the timeline that <c>check_timeline</c> requires of a candidate, or unknown if any timeline is accepted.
+    /// </summary>
+    public static Timeline GetRequiredTimeline(NodeView view) =>
+        view.Settings.CheckTimeline && view.Cluster is { } cluster ? cluster.ClusterTimeline : Timeline.Unknown;
+
+    /// <summary>Returns whether a peer's response must be considered in the election.</summary>
+    public static bool IsRelevant(NodeView view, PeerReading reading)
+    {
+        // A primary always counts, because electing another one would cause a split brain.
+        if (reading.Response is PeerResponse.Answered { InRecovery: false })
+        {
+            return true;
+        }
+
+        // An asynchronous standby cannot be elected. The previous leader of a synchronous cluster may have more WAL
+        // than its standbys, but that WAL contains no acknowledged commit.
+        if (SyncElection.MayLackCommits(view, reading.Name) || SyncElection.IsFormerSyncLeader(view, reading))
+        {
+            return false;
+        }
+
+        // A peer that responds but has no member key cannot reach the DCS, and so cannot acquire the lock. Ignore such
+        // a peer once the cluster has had no leader for one ttl, which is enough time to reconnect.
+        return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
+    }
+
+    public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
+
+    private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
+        view.Settings.Timing.IsTtlShort && view.State.Dcs.Loss is { Cause: LockEndCause.Expired, ExpiredEarly: false }
+            ? ExpiredShortLeaseTimeout
+            : FormerLeaderTimeout;
+
+    /// <summary>
+    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The limit
+    /// applies while the local primary is healthy, because a switchover would wait for the candidate to catch up.
+    /// </summary>
+    private static Lsn GetLagReference(NodeView view, NodeName candidate)
+    {
+        // An operator who replaces a primary that cannot take writes has accepted the loss.
+        var cannotTakeWrites = view.State.WriteHealth is { HasFault: true } or { SteppingDownSince: not null };
+        if (
+            cannotTakeWrites
+            && view.GetFailoverRequest() is { IsSwitchover: false } request
+            && request.Candidate == candidate
+        )
+        {
+            return Lsn.Unknown;
+        }
+
+        var isExempt = view.Sql() is not { InRecovery: false } && SyncElection.IsExemptFromLagLimit(view, candidate);
+        return isExempt ? Lsn.Unknown : view.Cluster?.Status.Optime ?? Lsn.Unknown;
+    }
+
+    /// <summary>Finds a candidate that ties with this node in the election but is preferable.</summary>
+    /// <returns>
+    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
+    /// has passed, or if an operator has named this node as the candidate.
+    /// </returns>
+    public static (NodeName Name, Instant Until)? FindEqualCandidate(
+        NodeView view,
+        Func<NodeName, PeerResponse.Answered, bool> isPreferable
+    )
+    {
+        if (view.State.Dcs.Loss is not { } loss || view.IsRequestedCandidate())
+        {
+            return null;
+        }
+
+        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
+        var better = GetOthers(view)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                name != loss.Leader && GetResponseIfTied(view, name) is { } peer && isPreferable(name, peer)
+            );
+        return view.At < until && !better.IsNone ? (better, until) : null;
+    }
+
+    private static PeerResponse.Answered? GetResponseIfTied(NodeView view, NodeName name)
+    {
+        if (
+            GetReading(view, name) is not { Response: PeerResponse.Answered peer } reading
+            || !IsRelevant(view, reading)
+        )
+        {
+            return null;
+        }
+
+        var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
+        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
+        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority ? peer : null;
+    }
+
+    /// <summary>
+    /// Adds the snapshot's other members to <paramref name="candidates"/>. Members with <c>nofailover</c> are skipped,
+    /// except for the previous leader, which may still be a primary.
+    /// </summary>
+    private static void AddMembers(
+        SortedDictionary<string, PeerAddress> candidates,
+        ClusterState? cluster,
+        NodeView view
+    )
+    {
+        foreach (var member in cluster?.Members ?? [])
+        {
+            if (
+                member.Name != view.Self
+                && member.ApiUrl is { } url
+                && (!member.Tags.NoFailover || member.Name == view.State.Dcs.Loss?.Leader)
+            )
+            {
+                candidates[member.Name.Value] = new PeerAddress(member.Name, url);
+            }
+        }
+    }
+}

@@ -1,0 +1,592 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Election;
+
+/// <summary>
+/// Rules for a replica when the cluster has no leader. They decide whether the replica may acquire the leader lock.
+/// </summary>
+internal static class ElectionRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("U90", "During a pause, stay out of the election unless an operator has named this node.", WaitIfPaused),
+        new("R50", "Stay out of the election if this node is not eligible.", WaitIfIneligible)
+        {
+            FindAllReasons = Eligibility.FindCandidacyObstacles,
+        },
+        new(
+            "R52",
+            "Stay out of the election if the local data may be outdated, except in a manual failover.",
+            WaitIfDataIsOutdated
+        )
+        {
+            FindAllReasons = Eligibility.FindDataObstacles,
+        },
+        new(
+            "R55",
+            "Delay the requested candidate while the previous leader may still be running as primary.",
+            DelayRequestedCandidate
+        ),
+        new(
+            "R58",
+            "Try to acquire the leader lock if this node is the requested candidate.",
+            AcquireAsRequestedCandidate
+        ),
+        new(
+            "R60",
+            "Poll the previous leader first if its lease expired earlier than expected.",
+            PollLeaderAfterEarlyExpiry
+        ),
+        Rule.Automatic(
+            "Y20",
+            "Delay the election by up to primary_race_backoff while WAL still arrives from the primary.",
+            WaitWhileWalArrives
+        ),
+        new(
+            "R64",
+            "Stay out of the election if this node is not synchronous, lags too much, or is on an old timeline.",
+            WaitIfBehindOrNotSynchronous
+        )
+        {
+            FindAllReasons = Eligibility.FindAutomaticFailoverObstacles,
+        },
+        new(
+            "R66",
+            "In a standby cluster, try to acquire the lock at once after a switchover without a candidate.",
+            AcquireAfterStandbySwitchover
+        ),
+        new("R70", "Collect the WAL positions of the other candidates.", CollectPeerPositions),
+        new("R71", "After a rollback of the DCS, give the primary one ttl to reclaim the lock.", WaitForReclaim),
+        new(
+            "R72",
+            "Wait while the previous leader's server still runs as primary or sends WAL.",
+            WaitIfPreviousPrimaryRuns
+        ),
+        new(
+            "R73",
+            "If this node lacks WAL of a leader that released the lock, wait up to one ttl for unreachable candidates.",
+            WaitForCandidateWithAllWal
+        ),
+        new("R74", "Yield to the candidate of a switchover or manual failover.", YieldToRequestedCandidate),
+        new(
+            "R78",
+            "If the write probe fails on this node, yield for up to one ttl to a healthy candidate with as much WAL.",
+            YieldToHealthyCandidate
+        ),
+        new(
+            "R80",
+            "Yield to a running primary, or to a candidate with more WAL or a higher priority.",
+            YieldToBetterCandidate
+        ),
+        new(
+            "Y30",
+            "Wait until enough synchronous standbys confirm that they are not ahead of this node.",
+            WaitForQuorum
+        ),
+        new(
+            "R86",
+            "Wait up to one ttl for a candidate that is up but cannot be polled because of a TLS error.",
+            WaitForPeerWithTlsError
+        ),
+        new(
+            "R88",
+            "Briefly yield to an equal candidate that has copies of more permanent logical slots.",
+            YieldToCandidateWithSlots
+        ),
+        new(
+            "R89",
+            "Briefly yield to an equal candidate that has much less WAL left to replay.",
+            YieldToCandidateWithLessReplay
+        ),
+        new(
+            "R90",
+            "Try to acquire the leader lock unless another member is running as primary.",
+            AcquireAsBestCandidate
+        ),
+    ];
+
+    private static Decision? WaitIfPaused(NodeView view) =>
+        view.IsPaused() && !view.IsRequestedCandidate() ? new Wait(ReasonId.PauseReplica) : null;
+
+    private static Decision? WaitIfIneligible(NodeView view)
+    {
+        if (Eligibility.CheckCandidacy(view) is not { } reason)
+        {
+            return null;
+        }
+
+        var hasDeadline =
+            reason.Id is ReasonId.Abstaining or ReasonId.FailsafePromiseActive or ReasonId.PromotionKeepsFailing;
+        return new Wait(reason, hasDeadline ? reason.Facts.Deadline : null);
+    }
+
+    private static Decision? WaitIfDataIsOutdated(NodeView view)
+    {
+        if (Eligibility.IsManualFailoverCandidate(view))
+        {
+            return null;
+        }
+
+        return Eligibility.CheckData(view) is { } reason ? new Wait(reason) : null;
+    }
+
+    // A request overrides the comparison of WAL positions, but not the protections against a second primary.
+    private static Decision? DelayRequestedCandidate(NodeView view) =>
+        MaySkipElection(view)
+            ? PollLeaderAfterEarlyExpiry(view) ?? WaitForReclaim(view) ?? PollReportedPrimaries(view)
+            : null;
+
+    /// <summary>
+    /// Polls each member again whose last response showed a primary. Otherwise that response would expire, and this
+    /// node would acquire the lock while that primary is still running.
+    /// </summary>
+    private static Decision? PollReportedPrimaries(NodeView view)
+    {
+        var primaries = Candidates
+            .GetOthers(view)
+            .RemoveAll(peer =>
+                Candidates.GetReading(view, peer.Name)?.Response is not PeerResponse.Answered { InRecovery: false }
+            );
+        return primaries.IsEmpty
+            ? null
+            : Candidates.PollIfStale(view, primaries, since: default, ReasonId.PollingPeers);
+    }
+
+    private static Decision? AcquireAsRequestedCandidate(NodeView view) =>
+        MaySkipElection(view) ? AcquireUnlessPrimaryRuns(view, ReasonId.AcquiringAsRequestedCandidate) : null;
+
+    private static Decision? PollLeaderAfterEarlyExpiry(NodeView view)
+    {
+        // If the DCS dropped the lease before its TTL had elapsed, the previous leader may not have fenced itself yet.
+        if (
+            view.State.Dcs.Loss is not { ExpiredEarly: true } loss
+            || Candidates.GetReading(view, loss.Leader) is not null
+        )
+        {
+            return null;
+        }
+
+        if (view.State.Dcs.LastWithLeader?.FindMember(loss.Leader) is not { ApiUrl: { } url })
+        {
+            return null;
+        }
+
+        var reason = new Reason(
+            ReasonId.LeaseExpiredEarly,
+            new Facts { Node = loss.Leader, LocalLsn = view.Position() }
+        );
+        if (view.State.Peers.PollingSince is null)
+        {
+            return new PollPeers([new PeerAddress(loss.Leader, url)], view.Settings.RetryTimeout, reason);
+        }
+
+        var deadline = loss.At + view.Settings.RetryTimeout;
+        return view.At < deadline ? new Wait(reason, deadline) : null;
+    }
+
+    private static Decision? WaitWhileWalArrives(NodeView view)
+    {
+        // A primary that still sends WAL has not failed. It might merely have missed one renewal of its lease.
+        if (GetBackoffDeadline(view) is not { } deadline)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.PrimaryRaceBackoff, new Facts { Remaining = deadline - view.At });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? WaitIfBehindOrNotSynchronous(NodeView view) =>
+        Eligibility.CheckAutomaticFailover(view) is { } reason ? new Wait(reason) : null;
+
+    private static Decision? AcquireAfterStandbySwitchover(NodeView view)
+    {
+        if (
+            view.Settings.Standby is null
+            || view.GetFailoverRequest() is not { IsSwitchover: true, Candidate.IsNone: true } request
+        )
+        {
+            return null;
+        }
+
+        // Do not compare positions. The previous standby leader keeps receiving WAL, so it would always be ahead.
+        return request.Leader == view.Self ? null : Acquire(view, ReasonId.AcquiringAsBestCandidate);
+    }
+
+    private static Decision? CollectPeerPositions(NodeView view)
+    {
+        // Positions reported before the leader was lost are stale: the peers were still receiving WAL.
+        if (Candidates.HaveAllBeenPolled(view, view.State.Dcs.Loss?.At ?? default))
+        {
+            return null;
+        }
+
+        return view.State.Peers.PollingSince is null
+            ? new PollPeers(Candidates.GetOthers(view), Candidates.PollTimeout, ReasonId.PollingPeers)
+            : new Wait(ReasonId.WaitingForPeers, Candidates.GetNextCheckTime(view));
+    }
+
+    private static Decision? WaitForReclaim(NodeView view)
+    {
+        // The wait gives the last leader time to reclaim the lock. If this node was that leader, skip the wait once
+        // every other member has reported that it is not a primary.
+        var areAllNonPrimary = Candidates.GetOthers(view).All(peer => IsKnownNotToBePrimary(view, peer.Name));
+        if (view.State.Dcs.Rollback is { WasLeader: true } && areAllNonPrimary)
+        {
+            return null;
+        }
+
+        return LockReclaim.WaitForPrimary(view);
+    }
+
+    private static Decision? WaitIfPreviousPrimaryRuns(NodeView view)
+    {
+        var response = Candidates.GetReading(view, view.State.Dcs.Loss?.Leader ?? NodeName.None)?.Response;
+        var isServerQueryPending =
+            response is PeerResponse.Unreachable { Failure: PeerFailure.Refused, Server: null }
+            && view.State.Peers.PollingSince is not null;
+        var obstacle = isServerQueryPending ? ReasonId.WaitingForPeers : Eligibility.CheckIncomingWal(view);
+        return obstacle is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
+    }
+
+    private static Decision? WaitForCandidateWithAllWal(NodeView view)
+    {
+        if (FindReleaseAheadOfThisNode(view) is not { } release)
+        {
+            return null;
+        }
+
+        // A leader releases the lock when some member has received all of the leader's WAL. This node lacks some of
+        // that WAL, so wait for the members that have not responded yet.
+        var deadline = release.At + view.Settings.Ttl;
+        if (view.At >= deadline || Candidates.GetElectable(view).All(peer => HasReportedPosition(view, peer.Name)))
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            Node = release.Leader,
+            LocalLsn = view.Position(),
+            OtherLsn = view.Cluster?.Status.Optime ?? Lsn.Unknown,
+            Deadline = deadline,
+        };
+        return new Wait(new Reason(ReasonId.BehindReleasedLeader, facts), GetRecheckTime(view));
+    }
+
+    private static Decision? YieldToRequestedCandidate(NodeView view)
+    {
+        if (view.GetFailoverRequest() is not { } request)
+        {
+            return null;
+        }
+
+        if (CanRequestedCandidateLead(view, request))
+        {
+            return new Wait(
+                new Reason(ReasonId.YieldingToRequestedCandidate, new Facts { Node = request.Candidate }),
+                GetRecheckTime(view)
+            );
+        }
+
+        // If this node is the leader that was asked to step down, it yields to any member with at least as much WAL.
+        var wasAskedToStepDown = request.IsSwitchover && request.Leader == view.Self;
+        if (
+            wasAskedToStepDown
+            && !Candidates.GetPeersAbleToTakeOver(view, Candidates.GetSwitchoverTargets(view), view.Position()).IsEmpty
+        )
+        {
+            return new Wait(
+                new Reason(ReasonId.YieldingToRequestedCandidate, new Facts { Node = NodeName.None }),
+                GetRecheckTime(view)
+            );
+        }
+
+        return null;
+    }
+
+    private static Decision? YieldToHealthyCandidate(NodeView view)
+    {
+        // The wait is limited, because a Patroni member does not know of the fault and may be yielding to this node.
+        if (!view.State.WriteHealth.HasFault || view.IsLeaderlessForTtl())
+        {
+            return null;
+        }
+
+        var healthy = Candidates.GetPeersAbleToTakeOver(view, Candidates.GetElectable(view), view.Position());
+        return healthy.IsEmpty
+            ? null
+            : new Wait(new Reason(ReasonId.PeerIsHealthier, new Facts { Node = healthy[0] }), GetRecheckTime(view));
+    }
+
+    private static Decision? YieldToBetterCandidate(NodeView view)
+    {
+        var ranking = RankCandidates(view);
+        if (ranking.Verdict == CandidateRanking.RankingVerdict.Healthiest)
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            Node = ranking.Node,
+            LocalLsn = view.Position(),
+            OtherLsn = ranking.PeerLsn,
+        };
+        return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
+    }
+
+    private static Decision? WaitForQuorum(NodeView view) =>
+        Eligibility.CheckQuorum(view) is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
+
+    private static Decision? WaitForPeerWithTlsError(NodeView view)
+    {
+        if (view.State.Peers.TlsFailedSince is not { } failingSince)
+        {
+            return null;
+        }
+
+        // If all certificates expire together, a lagging replica must not win just because it cannot poll the others.
+        // The wait is limited because replacing the certificates may take hours.
+        var deadline = failingSince + view.Settings.Ttl;
+        if (view.At >= deadline || FindPeerWithTlsError(view) is not { IsNone: false } peer)
+        {
+            return null;
+        }
+
+        return new Wait(
+            new Reason(ReasonId.PeerTlsFailed, new Facts { Node = peer, Deadline = deadline }),
+            GetRecheckTime(view)
+        );
+    }
+
+    private static Decision? YieldToCandidateWithSlots(NodeView view)
+    {
+        if (SlotCopies.FindBetterCandidate(view) is not var (candidate, deadline))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.PeerHasMoreSlots, new Facts { Node = candidate });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? YieldToCandidateWithLessReplay(NodeView view)
+    {
+        if (view.Sql() is not { Replayed: { IsKnown: true } replayed })
+        {
+            return null;
+        }
+
+        // A promotion must first replay all received WAL. Never yield to a candidate with fewer slot copies, because
+        // that candidate yields to this node.
+        var slots = SlotCopies.GetRequired(view);
+        var better = Candidates.FindEqualCandidate(view, (name, peer) =>
+            peer.Replayed.AheadOf(replayed) > CrashedWal.RedoPerSecond && slots.Rank(name) <= slots.Rank(view.Self)
+        );
+        if (better is not var (candidate, deadline))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.PeerHasLessToReplay, new Facts { Node = candidate });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? AcquireAsBestCandidate(NodeView view) =>
+        AcquireUnlessPrimaryRuns(view, ReasonId.AcquiringAsBestCandidate);
+
+    private static Decision AcquireUnlessPrimaryRuns(NodeView view, ReasonId reasonId)
+    {
+        if (view.Settings.Standby is null && Eligibility.CheckOtherPrimaries(view) is { } objection)
+        {
+            return new Wait(objection, GetRecheckTime(view));
+        }
+
+        return Acquire(view, reasonId);
+    }
+
+    private static AcquireLock Acquire(NodeView view, ReasonId reasonId) =>
+        new(new Reason(reasonId, new Facts { LocalLsn = view.Position() })) { Origin = GetLockOrigin(view, reasonId) };
+
+    private static LockOrigin GetLockOrigin(NodeView view, ReasonId reasonId)
+    {
+        if (reasonId != ReasonId.AcquiringAsRequestedCandidate)
+        {
+            return LockOrigin.Election;
+        }
+
+        return Eligibility.IsManualFailoverCandidate(view) ? LockOrigin.ManualFailover : LockOrigin.Switchover;
+    }
+
+    /// <summary>
+    /// Returns whether this node is the requested candidate and may take the lock without comparing positions.
+    /// </summary>
+    private static bool MaySkipElection(NodeView view)
+    {
+        if (!view.IsRequestedCandidate())
+        {
+            return false;
+        }
+
+        if (view.Settings.Standby is not null || view.GetFailoverRequest() is not { IsSwitchover: true })
+        {
+            return true;
+        }
+
+        // A switchover candidate relies on the previous leader having verified that the candidate received all WAL.
+        // That cannot be assumed if the lock expired, or if the lock was released at an LSN that this node has not
+        // reached. In quorum mode the leader may also have failed before the verification, so the candidate still needs
+        // a quorum of votes.
+        return view.State.Dcs.Loss is not { Cause: LockEndCause.Expired }
+            && FindReleaseAheadOfThisNode(view) is null
+            && SyncElection.CountMissingVotes(view) <= 0;
+    }
+
+    private static bool CanRequestedCandidateLead(NodeView view, FailoverRequest request)
+    {
+        if (request.Candidate.IsNone || !Candidates.IsOtherCandidate(view, request.Candidate))
+        {
+            return false;
+        }
+
+        var reading = Candidates.GetReading(view, request.Candidate);
+        if (reading is not { Response: PeerResponse.Answered { Tags.NoFailover: false, WatchdogFailed: false } peer })
+        {
+            return false;
+        }
+
+        // A switchover candidate with less WAL yields to this node, so this node must not yield to such a candidate.
+        // Otherwise neither would take the lock.
+        return Candidates.IsRelevant(view, reading) && (!request.IsSwitchover || peer.Position >= view.Position());
+    }
+
+    private static CandidateRanking.RankingResult RankCandidates(NodeView view)
+    {
+        var previousLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
+        var readings = Candidates
+            .GetOthers(view)
+            .Select(peer => Candidates.GetReading(view, peer.Name))
+            .OfType<PeerReading>()
+            .Where(reading =>
+                Candidates.IsRelevant(view, reading) && !SyncElection.IsPeerAheadOnOlderTimeline(view, reading)
+            );
+        return CandidateRanking.Rank(
+            view.Self,
+            view.Sql()?.WalPosition ?? default,
+            GetReplayState(view),
+            view.Settings.Tags.FailoverPriority,
+            previousLeader,
+            Candidates.GetRequiredTimeline(view),
+            (name, timeline, position) => AbandonedBranch.Contains(view, name, timeline, position),
+            readings
+        );
+    }
+
+    private static CandidateRanking.ReplayState GetReplayState(NodeView view)
+    {
+        if (view.Sql() is not { ReplayPaused: true })
+        {
+            return CandidateRanking.ReplayState.Running;
+        }
+
+        // A node whose replay is paused yields for at most one ttl. A peer that ranks candidates differently may be
+        // yielding to this node, and an unlimited wait would leave the cluster without a leader.
+        return view.State.Dcs.Loss is { } loss && view.At < loss.At + view.Settings.Ttl
+            ? CandidateRanking.ReplayState.Paused
+            : CandidateRanking.ReplayState.PausedAfterWaiting;
+    }
+
+    private static ReasonId ToReasonId(CandidateRanking.RankingVerdict verdict) =>
+        verdict switch
+        {
+            CandidateRanking.RankingVerdict.AnotherIsPrimary => ReasonId.PrimaryStillAlive,
+            CandidateRanking.RankingVerdict.AnotherIsReplaying => ReasonId.ReplayPaused,
+            CandidateRanking.RankingVerdict.AnotherHasPriority => ReasonId.PeerHasHigherPriority,
+            _ => ReasonId.PeerIsAhead,
+        };
+
+    /// <summary>
+    /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica first waits one
+    /// <c>loop_wait</c> to see whether WAL still arrives. If WAL does arrive, the replica waits for the whole backoff.
+    /// </summary>
+    /// <returns>The end of the wait, or null if the replica need not wait.</returns>
+    private static Instant? GetBackoffDeadline(NodeView view)
+    {
+        if (
+            view.Settings.PrimaryRaceBackoff == TimeSpan.Zero
+            || view.GetFailoverRequest() is { Candidate.IsNone: false }
+        )
+        {
+            return null;
+        }
+
+        if (view.State.Dcs.Loss is not { Cause: not LockEndCause.Released, At: var lostAt })
+        {
+            return null;
+        }
+
+        if (view.State.WalProgress is not { } wal || view.Sql() is not { IsStreaming: true })
+        {
+            return null;
+        }
+
+        var observationEnd = lostAt + view.Settings.LoopWait;
+        var backoffEnd = lostAt + view.Settings.PrimaryRaceBackoff;
+        if (view.At < observationEnd)
+        {
+            return Instant.Max(observationEnd, backoffEnd);
+        }
+
+        return wal.HasAdvanced && view.At < backoffEnd ? backoffEnd : null;
+    }
+
+    /// <summary>
+    /// Returns the <see cref="LeaderLoss"/> if the last leader released the lock at an LSN that this node has not
+    /// reached; otherwise null.
+    /// </summary>
+    private static LeaderLoss? FindReleaseAheadOfThisNode(NodeView view)
+    {
+        // With synchronous replication, the WAL that this node lacks contains no acknowledged commit, so it can be
+        // ignored.
+        if (SyncElection.IsSyncKeyBinding(view) || view.State.Dcs.Loss is not { Cause: LockEndCause.Released } loss)
+        {
+            return null;
+        }
+
+        return view.Cluster is { Status.Optime: { IsKnown: true } optime } && optime > view.Position() ? loss : null;
+    }
+
+    /// <summary>
+    /// Returns when a yielding node should check again. The interval is short, because the better candidate may fail to
+    /// acquire the lock.
+    /// </summary>
+    private static Instant GetRecheckTime(NodeView view) => view.At + Candidates.MaxResponseAge;
+
+    private static bool IsKnownNotToBePrimary(NodeView view, NodeName peer) =>
+        Candidates.GetReading(view, peer)?.Response
+            is PeerResponse.Answered { InRecovery: true }
+                or PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
+
+    private static bool HasReportedPosition(NodeView view, NodeName peer) =>
+        Candidates.GetReading(view, peer)?.Response is PeerResponse.Answered { Position.IsKnown: true };
+
+    private static NodeName FindPeerWithTlsError(NodeView view) =>
+        Candidates
+            .GetElectable(view)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                Candidates.GetReading(view, name)?.Response
+                    is PeerResponse.Unreachable { Failure: PeerFailure.TlsFailed }
+            );
+}

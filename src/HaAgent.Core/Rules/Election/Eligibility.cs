@@ -1,0 +1,404 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Election;
+
+/// <summary>
+/// Checks for evidence that the local server must not become primary. The same checks run in the election and again
+/// just before the server becomes writable (the write gate), so that a node does not acquire a lock that it would have
+/// to release.
+/// </summary>
+/// <remarks>
+/// Each <c>Check</c> method returns the first reason why the server must not become primary, or null if it finds none.
+/// The corresponding <c>Find</c> method returns every reason. See docs/adr/0027-write-gate.md.
+/// </remarks>
+internal static class Eligibility
+{
+    /// <summary>
+    /// If no WAL arrives for this long, the primary is presumed dead even though this replica is still connected to it.
+    /// A quarter of <c>ttl</c> is used instead if that is shorter.
+    /// </summary>
+    private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns whether an operator has named this node in a manual failover.</summary>
+    public static bool IsManualFailoverCandidate(NodeView view) =>
+        view.IsRequestedCandidate() && view.GetFailoverRequest() is { IsSwitchover: false };
+
+    /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
+    public static bool IsDcsRollbackSuspected(NodeView view) =>
+        view.State.Dcs.Rollback is not null
+        || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
+
+    /// <summary>
+    /// Checks whether this node is allowed to try to acquire the lock now. These checks also apply to the candidate
+    /// that a switchover or failover request names, except that this candidate ignores
+    /// <see cref="LeadershipState.AbstainUntil"/>.
+    /// </summary>
+    public static Reason? CheckCandidacy(NodeView view) => FindCandidacyObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckCandidacy"/>
+    public static IEnumerable<Reason> FindCandidacyObstacles(NodeView view)
+    {
+        foreach (var reason in Disqualification.FindAll(view.State, view.Settings, view.Guard))
+        {
+            yield return reason;
+        }
+
+        if (FailsafePolicy.CheckRestrictions(view) is { } restriction)
+        {
+            yield return restriction;
+        }
+
+        if (!view.Position().IsKnown)
+        {
+            yield return ReasonId.PositionUnknown;
+        }
+
+        if (
+            view.IsRequestedCandidate()
+            && view.GetFailoverRequest() is { IsSwitchover: true }
+            && SyncElection.MayLackCommits(view)
+        )
+        {
+            yield return ReasonId.NotSynchronous;
+        }
+
+        var leadership = view.State.Leadership;
+        if (view.At < leadership.AbstainUntil && !view.IsRequestedCandidate())
+        {
+            yield return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.AbstainUntil });
+        }
+        else if (!view.IsRenewalDue())
+        {
+            // Back off after a failed attempt to acquire the lock.
+            yield return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.RenewAt });
+        }
+    }
+
+    /// <summary>
+    /// Checks the conditions for an automatic failover: synchronous mode, <c>maximum_lag_on_failover</c> and
+    /// <c>check_timeline</c>.
+    /// </summary>
+    /// <param name="view">A view in which the DCS is available.</param>
+    public static Reason? CheckAutomaticFailover(NodeView view) => FindAutomaticFailoverObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckAutomaticFailover"/>
+    public static IEnumerable<Reason> FindAutomaticFailoverObstacles(NodeView view)
+    {
+        if (SyncElection.MayLackCommits(view))
+        {
+            yield return ReasonId.NotSynchronous;
+        }
+
+        var cluster = view.Cluster!;
+        if (ExceedsLagLimit(view, view.Self, view.Position()))
+        {
+            var facts = new Facts
+            {
+                LocalLsn = view.Position(),
+                OtherLsn = cluster.Status.Optime,
+                MaximumLag = view.Settings.MaximumLagOnFailover,
+            };
+            yield return new Reason(ReasonId.LagTooLarge, facts);
+        }
+
+        if (view.Settings.CheckTimeline && (!view.Timeline().IsKnown || view.Timeline() < cluster.ClusterTimeline))
+        {
+            var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = cluster.ClusterTimeline };
+            yield return new Reason(ReasonId.TimelineBehind, facts);
+        }
+    }
+
+    /// <summary>Checks that enough synchronous standbys have reported that they are not ahead of this node.</summary>
+    /// <remarks>With quorum commit, an acknowledged commit may exist on only some of them.</remarks>
+    public static Reason? CheckQuorum(NodeView view) =>
+        SyncElection.CountMissingVotes(view) is > 0 and var missing
+            ? new Reason(ReasonId.QuorumNotReached, new Facts { Text = $"{missing}" })
+            : null;
+
+    /// <summary>Returns whether <c>maximum_lag_on_failover</c> excludes a member that is at the given LSN.</summary>
+    public static bool ExceedsLagLimit(NodeView view, NodeName name, Lsn position)
+    {
+        // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
+        // its position.
+        var isLagLimited = view.Settings.Standby is null && !SyncElection.IsExemptFromLagLimit(view, name);
+        return isLagLimited
+            && view.Cluster?.Status.Optime is { IsKnown: true } optime
+            && optime.AheadOf(position) > view.Settings.MaximumLagOnFailover;
+    }
+
+    /// <summary>
+    /// Checks that the local data has not been restored to an older state. Also fails if there is evidence of a
+    /// timeline that is newer than the local one and than every timeline recorded in the DCS. A standby cluster always
+    /// passes.
+    /// </summary>
+    public static Reason? CheckData(NodeView view) => FindDataObstacles(view).FirstOrNull();
+
+    /// <inheritdoc cref="CheckData"/>
+    public static IEnumerable<Reason> FindDataObstacles(NodeView view)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            yield break;
+        }
+
+        if (CheckPosition(view) is { } behindOwnRecord)
+        {
+            yield return behindOwnRecord;
+        }
+
+        if (CheckOwnTimeline(view) is { } behindPeer)
+        {
+            yield return behindPeer;
+        }
+
+        if (view.State.Data.Record.IsUnverified)
+        {
+            yield return ReasonId.DataUnverified;
+        }
+
+        // Reject the server only if the newest timeline is one that the DCS has not recorded. If the DCS has recorded
+        // that timeline, the checks of /history, /sync and maximum_lag_on_failover apply instead.
+        var newest = GetNewestTimeline(view);
+        var isUnrecorded = view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline;
+        if (isUnrecorded && CheckTimeline(view.Timeline(), newest) is { } outdated)
+        {
+            yield return outdated;
+        }
+    }
+
+    /// <summary>Returns whether this node must omit its position from REST responses.</summary>
+    /// <remarks>
+    /// If the position is omitted, the other members neither wait for this node nor count it toward a quorum.
+    /// </remarks>
+    public static bool MustWithholdPosition(NodeView view) =>
+        !IsManualFailoverCandidate(view)
+        && CheckData(view) is { } reason
+        && (reason.Id == ReasonId.DataUnverified || !view.HasOtherLeader());
+
+    /// <summary>Checks that the local WAL reaches the highest position that this node has ever recorded.</summary>
+    public static Reason? CheckPosition(NodeView view)
+    {
+        if (view.State.Data is not { WalEndIfBehind: { } end, Record.HighestPosition: var reached })
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            LocalLsn = end.Lsn,
+            LocalTimeline = end.Timeline,
+            OtherLsn = reached.Lsn,
+            OtherTimeline = reached.Timeline,
+        };
+        return new Reason(ReasonId.DataBehind, facts);
+    }
+
+    public static Reason? CheckTimeline(Timeline local, Timeline newest) =>
+        newest > local
+            ? new Reason(ReasonId.NewerTimelineKnown, new Facts { LocalTimeline = local, OtherTimeline = newest })
+            : null;
+
+    /// <summary>
+    /// Returns the timeline of the most recent leader according to this node's persistent record, the member keys, and
+    /// the polled members.
+    /// </summary>
+    public static Timeline GetNewestTimeline(NodeView view)
+    {
+        var fromMemberKeys = (view.Cluster?.Members ?? []).Select(member => member.ClusterTimeline);
+        var fromResponses = GetResponses(view)
+            .Where(peer => !IsDiverged(peer.Answer))
+            .Select(peer => GetReportedClusterTimeline(view, peer.Answer));
+        return Timeline.Max([view.State.Data.Record.ClusterTimeline, .. fromMemberKeys, .. fromResponses]);
+    }
+
+    /// <summary>
+    /// Checks that no other member is a primary. A member's poll response takes precedence over its member key.
+    /// </summary>
+    public static Reason? CheckOtherPrimaries(NodeView view)
+    {
+        var responses = GetFreshResponses(view).ToDictionary(peer => peer.Name, peer => peer.Answer);
+        var fromResponses = responses.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
+        var fromMemberKeys = (view.Cluster?.Members ?? [])
+            .Where(member => MayAcceptWrites(view, member) && !responses.ContainsKey(member.Name))
+            .Select(member => member.Name);
+        var primaries = fromResponses
+            .Concat(fromMemberKeys)
+            .Where(name => name != view.Self)
+            .OrderBy(name => name.Value, StringComparer.Ordinal);
+        return primaries.FirstOrDefault() is { IsNone: false } other
+            ? new Reason(ReasonId.PeerIsPrimary, new Facts { Node = other })
+            : null;
+    }
+
+    /// <summary>Checks that the previous primary is not still running without an agent to fence it.</summary>
+    public static Reason? CheckIncomingWal(NodeView view)
+    {
+        if (view.Settings.Standby is not null || HasSteppedDown(view))
+        {
+            return null;
+        }
+
+        return IsReceivingWal(view) || MayRunAsPrimaryWithoutAgent(view) ? ReasonId.StillReceivingWal : null;
+    }
+
+    /// <summary>Returns the responses of the last poll that are still recent.</summary>
+    public static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetFreshResponses(NodeView view) =>
+        GetResponses(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
+
+    public static bool IsDiverged(PeerResponse.Answered response) => response.State == PostgresState.Diverged;
+
+    private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetResponses(NodeView view) =>
+        from reading in view.State.Peers.Readings.Values
+        where reading.Response is PeerResponse.Answered
+        orderby reading.Name.Value
+        select (reading.Name, (PeerResponse.Answered)reading.Response);
+
+    /// <summary>
+    /// Returns the cluster's timeline according to a member's response. A Patroni member reports only its own timeline,
+    /// which may come from a manual promotion. A member's own timeline is therefore used only if the DCS may have been
+    /// rolled back, or if this node found its name in the leader key without an election.
+    /// </summary>
+    private static Timeline GetReportedClusterTimeline(NodeView view, PeerResponse.Answered response)
+    {
+        if (response.ClusterTimeline is { IsKnown: true } known)
+        {
+            return known;
+        }
+
+        var isInherited = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
+        return (isInherited || IsDcsRollbackSuspected(view)) && !response.Tags.NoFailover
+            ? response.Timeline
+            : Timeline.Unknown;
+    }
+
+    /// <summary>
+    /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
+    /// </summary>
+    /// <remarks>
+    /// A release alone is not sufficient evidence, because a leader key that was deleted by hand also looks like a
+    /// release.
+    /// </remarks>
+    private static bool HasSteppedDown(NodeView view)
+    {
+        if (view.State.Dcs.Loss is not { } loss)
+        {
+            return false;
+        }
+
+        var response = Candidates.GetReading(view, loss.Leader)?.Response;
+        var isDown =
+            view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
+            || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
+        return loss.Leader == view.Self
+            || response is PeerResponse.Answered { InRecovery: true }
+            || (loss.Cause == LockEndCause.Released && isDown);
+    }
+
+    /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>
+    /// <remarks>
+    /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. But a
+    /// primary that was running when it lost the lock might still accept writes while it is being fenced.
+    /// </remarks>
+    private static bool MayAcceptWrites(NodeView view, Member member)
+    {
+        var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
+        var isBeingFenced = wasRunning && view.At < view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
+        var isUp =
+            member.State is PostgresState.Running or PostgresState.Restarting
+            || (member.State == PostgresState.Stopping && isBeingFenced);
+        return member.HasPrimaryRole && isUp;
+    }
+
+    /// <summary>
+    /// Checks that no other member has more WAL on a timeline that this server wrote as primary. If a member does, this
+    /// server has lost WAL.
+    /// </summary>
+    private static Reason? CheckOwnTimeline(NodeView view)
+    {
+        if (
+            view.Sql() is not { InRecovery: true, Position.IsKnown: true } sql
+            || sql.Timeline != view.State.Divergence.LastPrimaryTimeline
+        )
+        {
+            return null;
+        }
+
+        var ahead = view.Cluster?.Members.FirstOrDefault(member =>
+            member is { IsRunning: true, Position.IsKnownRecordEnd: true }
+            && member.Name != view.Self
+            && member.Timeline == sql.Timeline
+            && member.Position > sql.Position
+        );
+        return ahead is null
+            ? null
+            : new Reason(
+                ReasonId.PeerHasMoreWal,
+                new Facts
+                {
+                    Node = ahead.Name,
+                    LocalLsn = sql.Position,
+                    OtherLsn = ahead.Position,
+                }
+            );
+    }
+
+    private static bool IsReceivingWal(NodeView view)
+    {
+        var idleTime = TimeSpan.FromTicks(Math.Min(MaxWalIdleTime.Ticks, view.Settings.Ttl.Ticks / 4));
+        return view.Sql() is { IsStreaming: true } sql
+            && view.State.LastWalChange is { } lastChange
+            && sql.QueriedAt < lastChange.Since + idleTime;
+    }
+
+    /// <summary>
+    /// Returns whether the agent of the last leader is down while its PostgreSQL may still run as primary.
+    /// </summary>
+    /// <remarks>
+    /// The server's own response decides. Without one, the replication connections are the evidence: a refused
+    /// connection to the agent shows that the host is up, and that host would have closed them if PostgreSQL had
+    /// exited. A hung WAL receiver would not notice that, so it shows nothing either way.
+    /// </remarks>
+    private static bool MayRunAsPrimaryWithoutAgent(NodeView view)
+    {
+        if (
+            view.State.Dcs.Loss is not { Leader: var leader }
+            || Candidates.GetReading(view, leader)?.Response
+                is not PeerResponse.Unreachable { Failure: PeerFailure.Refused } response
+        )
+        {
+            return false;
+        }
+
+        var wasPrimary = view.State.Dcs.LastWithLeader?.LeaderMember is { HasPrimaryRole: true };
+        var followsLeader = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
+        var isConnected = followsLeader && view.Sql() is { IsStreaming: true };
+        return response.Server switch
+        {
+            RemoteServerState.Primary => true,
+            RemoteServerState.Standby => false,
+
+            // A firewall or a proxy can refuse new connections to a server that still runs.
+            RemoteServerState.Stopped => wasPrimary && HasWorkingWalReceiver(view, isConnected),
+            _ => wasPrimary && (isConnected || IsPeerConnected()),
+        };
+
+        bool IsPeerConnected() =>
+            GetDirectlyStreamingPeers(view).Any(peer => !(followsLeader && peer.Answer.IsWalReceiverHung));
+    }
+
+    /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
+    private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
+        (isConnected && !view.State.WriteHealth.HasFault)
+        || GetDirectlyStreamingPeers(view)
+            .Any(peer => !peer.Answer.HasWriteFault && view.Cluster?.FindMember(peer.Name) is { RunsHaAgent: true });
+
+    private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetDirectlyStreamingPeers(
+        NodeView view
+    ) => GetFreshResponses(view).Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+}

@@ -1,0 +1,55 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Election;
+
+/// <summary>Lets a running leader write its name back into the leader key after a rollback of the DCS.</summary>
+/// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
+internal static class LockReclaim
+{
+    /// <summary>Returns whether this node may overwrite a leader key that a DCS rollback has restored.</summary>
+    public static bool IsAllowed(NodeView view)
+    {
+        var mayStillReclaim =
+            view.At < view.State.Leadership.ReclaimUntil && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
+        var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
+        return mayStillReclaim && view.IsRunning() && isSameCluster && !MightHaveSuccessor(view);
+    }
+
+    /// <summary>
+    /// Keeps a candidate from acquiring the leader lock for one <c>ttl</c> after a DCS rollback. The DCS has lost the
+    /// primary's lease, but the primary might still rely on that lease for up to one <c>ttl</c>.
+    /// </summary>
+    /// <returns>
+    /// The decision to wait, or null if there was no rollback or it was noticed at least one <c>ttl</c> ago.
+    /// </returns>
+    public static Decision.Wait? WaitForPrimary(NodeView view)
+    {
+        if (view.State.Dcs.Rollback?.NoticedAt + view.Settings.Ttl is not { } until || view.At >= until)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.WaitingForReclaim, new Facts { Remaining = until - view.At });
+        return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.MaxResponseAge));
+    }
+
+    /// <summary>Returns whether the member in the leader key might have been promoted later than this server.</summary>
+    private static bool MightHaveSuccessor(NodeView view)
+    {
+        if (
+            !view.HasOtherLeader()
+            || view.Settings.Standby is not null
+            || view.Cluster is not { LeaderMember: { } holder } cluster
+        )
+        {
+            return false;
+        }
+
+        var localTimeline = Timeline.Max(view.Timeline(), view.State.Divergence.LastPrimaryTimeline);
+        var isHolderPrimary = holder is { IsRunning: true, HasPrimaryRole: true } && holder.Timeline >= localTimeline;
+        return cluster.HighestTimeline > localTimeline || holder.Role == PostgresRole.Promoted || isHolderPrimary;
+    }
+}

@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Failsafe;
+
+/// <summary>
+/// The timing and the restrictions of <c>failsafe_mode</c>, in which a primary keeps running without the DCS as long as
+/// all members promise not to become leader.
+/// </summary>
+/// <remarks>See docs/adr/0022-failsafe-mode.md.</remarks>
+internal static class FailsafePolicy
+{
+    /// <summary>The longest time to wait for the members' acknowledgements.</summary>
+    private static readonly TimeSpan MaxRequestTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// Returns this node's promise to another leader not to take over, or null if there is no promise or it has
+    /// expired.
+    /// </summary>
+    public static FailsafePromise? GetFailsafePromise(this NodeView view) =>
+        view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
+
+    /// <summary>Returns whether slot positions must come from the failsafe requests instead of the DCS.</summary>
+    /// <remarks>The positions in the DCS are stale while this node or the leader cannot reach the DCS.</remarks>
+    public static bool UsesFailsafeSlotPositions(NodeView view) =>
+        view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
+
+    /// <summary>
+    /// Returns the member that a stopped replica streams from if it is started while the DCS is unavailable or shows no
+    /// leader. Returns null outside failsafe mode, and for a server that was not a healthy replica.
+    /// </summary>
+    /// <remarks>The primary may still be running, and its commits may be waiting for this replica.</remarks>
+    public static Upstream? GetUpstreamWithoutLeaderKey(NodeView view)
+    {
+        if (!view.Settings.Failsafe || view.Cluster?.Leader is not null || view.Settings.Tags.NoStream)
+        {
+            return null;
+        }
+
+        var isReplica = view.Directory() is { HasStandbySignal: true } && view.CanBeStarted() && !view.HasLease();
+        return isReplica ? view.State.Data.Record.Upstream : null;
+    }
+
+    /// <summary>Checks whether another leader may be running in failsafe mode.</summary>
+    /// <returns>The reason why this node must not acquire or keep the lock, or null.</returns>
+    public static Reason? CheckRestrictions(NodeView view)
+    {
+        if (view.GetFailsafePromise() is { } promise)
+        {
+            return new Reason(
+                ReasonId.FailsafePromiseActive,
+                new Facts { Node = promise.To, Deadline = promise.Until }
+            );
+        }
+
+        return view.State.Failsafe.IsUnlisted ? ReasonId.NotListedInFailsafe : null;
+    }
+
+    /// <summary>Returns when to send the next failsafe request, or null if none is needed or can be sent now.</summary>
+    /// <remarks>
+    /// While the primary still relies on its lease, the request is sent halfway between the first missed renewal and
+    /// the fencing deadline. The members then need not give a promise for a short DCS outage, and there is still time
+    /// for a retry.
+    /// </remarks>
+    public static Instant? GetNextRequestTime(NodeView view)
+    {
+        if (
+            !NeedsFailsafe(view)
+            || view.State.Failsafe is not { RequestSentAt: null, WrittenMembers: { } listed }
+            || !listed.ContainsKey(view.Self.Value)
+        )
+        {
+            return null;
+        }
+
+        return view.State.Leadership.Authority switch
+        {
+            WriteAuthority.Lease { Times: var times } when GetRenewalTime(times, view.LeaseTiming) is var renewAt =>
+                Instant.Max(view.State.Failsafe.NextRequestAt, renewAt + ((times.FenceAt - renewAt) / 2)),
+
+            // A promise lasts for ttl, whatever the DCS guarantees.
+            WriteAuthority.FailsafePromises { Times: var times } => Instant.Max(
+                view.State.Failsafe.NextRequestAt,
+                GetRenewalTime(times, view.Settings.Timing)
+            ),
+            _ => null,
+        };
+
+        static Instant GetRenewalTime(LeaseTimes times, Timing timing) =>
+            times.SentAt + times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
+    }
+
+    /// <summary>
+    /// Returns the other members in <c>/failsafe</c>. A member that is not listed there abstains from elections, so its
+    /// promise is not needed.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetOtherMembers(NodeView view) =>
+        [
+            .. from member in view.State.Failsafe.WrittenMembers ?? ImmutableSortedDictionary<string, string>.Empty
+            where member.Key != view.Self.Value
+            select new PeerAddress(new NodeName(member.Key), member.Value),
+        ];
+
+    /// <summary>
+    /// Returns the timeout of a failsafe request: the time until fencing is due, but at least a quarter of the time
+    /// until the write authority expires, and at most <see cref="MaxRequestTimeout"/>.
+    /// </summary>
+    /// <remarks>
+    /// With a short <c>ttl</c>, a request that times out cannot be repeated before fencing, so the first request may
+    /// use all of the remaining time.
+    /// </remarks>
+    public static TimeSpan GetRequestTimeout(NodeView view)
+    {
+        var (untilFencing, quarter) = (view.Authority.FenceAt - view.At, (view.Authority.Until - view.At) / 4);
+        var timeout = untilFencing > quarter ? untilFencing : quarter;
+        return timeout < MaxRequestTimeout ? timeout : MaxRequestTimeout;
+    }
+
+    private static bool NeedsFailsafe(NodeView view)
+    {
+        // An operation such as a switchover needs the lease itself; failsafe mode cannot replace it.
+        if (!view.Settings.Failsafe || view.IsPaused() || view.State.Operation is not null)
+        {
+            return false;
+        }
+
+        var isBeingStopped = view.Guard.HasFired || view.State.Server.IsBeingFenced;
+        return view.MayBeWritable() && !isBeingStopped && !view.HasOtherLeader();
+    }
+}

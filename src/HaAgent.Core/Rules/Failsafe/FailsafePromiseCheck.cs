@@ -1,0 +1,50 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Failsafe;
+
+/// <summary>
+/// Handles <c>POST /failsafe</c>, in which a leader without DCS access asks this node to promise not to become leader
+/// for a limited time.
+/// </summary>
+internal static class FailsafePromiseCheck
+{
+    /// <summary>
+    /// Rejects the request if this node might be accepting writes or is about to accept them, or if a member other than
+    /// the requester holds the leader lock.
+    /// </summary>
+    /// <remarks>
+    /// This node cannot win the lock unnoticed during the check: while its own request for the lock is pending, rule
+    /// L05 (see docs/decisions.md) delays the check.
+    /// </remarks>
+    public static AdmissionResult Evaluate(NodeView view, NodeName requester)
+    {
+        if (!view.Settings.Failsafe)
+        {
+            return new AdmissionResult.Rejected(RequestOutcome.FailsafeDisabled, "failsafe mode is not enabled");
+        }
+
+        if (view.MayBeWritable() || view.State.Server.IsBeingFenced)
+        {
+            // This response text is Patroni's.
+            return new AdmissionResult.Rejected(RequestOutcome.NotAllowed, "Running as a leader");
+        }
+
+        var hasAuthority = view.HasLeaderKey() || view.State.Leadership.Authority is not WriteAuthority.None;
+        var isBecomingPrimary =
+            view.State.Operation is { CreatesCluster: true }
+            || view.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap };
+        if (hasAuthority || isBecomingPrimary)
+        {
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, "About to run as a leader");
+        }
+
+        return view.HasOtherLeader() && view.LeaderName() != requester
+            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{view.LeaderName()} holds the leader key")
+            : new AdmissionResult.Admitted();
+    }
+}

@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Handover;
+
+/// <summary>
+/// Compares the standbys with the WAL of a primary that has stopped uncleanly, and sends them the part that they lack.
+/// </summary>
+/// <remarks>See docs/adr/0039-handover-after-a-crash.md.</remarks>
+internal static class MissingWal
+{
+    /// <summary>
+    /// How long a release waits for the replay of WAL that was sent, if no standby advances. A poll must fit into this
+    /// time even if one member is unreachable.
+    /// </summary>
+    private static readonly TimeSpan ReplayStallTimeout = Candidates.PollTimeout + TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Returns the WAL of the leader's primary after an unclean stop. Returns null until every process of the server
+    /// has exited and the WAL has been read, and if the data directory might not be the one that the primary ran from.
+    /// </summary>
+    public static CrashedWal? GetFinalWal(NodeView view)
+    {
+        if (view.Postgres.Process is not ServerProcess.None || view.Directory() is not { WalEnd: not null } directory)
+        {
+            return null;
+        }
+
+        return IsCurrentPrimary(view) ? directory.CrashedWal : null;
+    }
+
+    /// <summary>
+    /// Returns whether this node has held the lock ever since its server ran as primary, with the same data.
+    /// </summary>
+    public static bool IsCurrentPrimary(NodeView view) =>
+        view.HoldsLock()
+        && view.Settings.Standby is null
+        && view.State.Leadership.Origin == LockOrigin.Incumbent
+        && view.CanBeStarted()
+        && Eligibility.CheckData(view) is null;
+
+    /// <summary>Returns when the server was found stopped.</summary>
+    public static Instant GetStopTime(NodeView view) => (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
+
+    /// <summary>
+    /// Returns the time from which polls are valid: when the server stopped, or when WAL was sent after that.
+    /// </summary>
+    public static Instant GetPollStart(NodeView view) =>
+        Instant.Max(GetStopTime(view), view.State.Server.WalSentAt ?? default);
+
+    public static bool WasSent(NodeView view) => view.State.Server.WalSentAt >= GetStopTime(view);
+
+    /// <summary>
+    /// Returns the candidates that have reported, at or after <paramref name="since"/>, that they are healthy standbys
+    /// on the timeline of <paramref name="wal"/>.
+    /// </summary>
+    public static ImmutableArray<PolledStandby> GetStandbys(NodeView view, CrashedWal wal, Instant since)
+    {
+        // A position beyond the end of the local WAL proves that the standby is on another timeline with the same ID.
+        var limit = view.Directory()?.WalEnd?.Lsn ?? new Lsn(ulong.MaxValue);
+        return
+        [
+            .. from peer in Candidates.GetSwitchoverTargets(view)
+            where Candidates.IsFresh(view, peer.Name, since)
+            let status = Candidates.GetReading(view, peer.Name)?.Response as PeerResponse.Answered
+            where status is { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false, WatchdogFailed: false }
+            where !status.HasWriteFault
+            where status.Timeline == wal.Final.Timeline && status.Position <= limit && !Eligibility.IsDiverged(status)
+            select new PolledStandby(peer, status, view.Cluster?.FindMember(peer.Name)?.WalKey),
+        ];
+    }
+
+    public static bool HasAllWal(PolledStandby standby, CrashedWal wal) => standby.Status.Position >= wal.Final.Lsn;
+
+    /// <summary>Returns whether the standby lacks WAL, and would receive and replay that WAL if it were sent.</summary>
+    public static bool CanReceive(PolledStandby standby, CrashedWal wal) =>
+        !HasAllWal(standby, wal) && standby is { WalKey: not null, Status.ReplayPaused: false };
+
+    /// <summary>
+    /// Returns the end of the stopped server's WAL if the requested candidate, or else any candidate, has all of that
+    /// WAL; otherwise unknown.
+    /// </summary>
+    public static Lsn GetConfirmedLsn(NodeView view)
+    {
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return Lsn.Unknown;
+        }
+
+        var requested = (view.State.Operation as Switchover)?.Candidate ?? NodeName.None;
+        var isConfirmed = GetStandbys(view, wal, GetStopTime(view))
+            .Any(standby => (requested.IsNone || standby.Name == requested) && HasAllWal(standby, wal));
+        return isConfirmed ? wal.Final.Lsn : Lsn.Unknown;
+    }
+
+    /// <summary>
+    /// Decides the next step before the leader lock is released even though commits may be lost. WAL that is not sent
+    /// now is lost, so neither the transfer nor the replay has a time limit while it makes progress.
+    /// </summary>
+    /// <returns>The decision, or null if nothing more can be done and the lock may be released.</returns>
+    public static Decision? SendBeforeRelease(NodeView view, ImmutableArray<PeerAddress> peers)
+    {
+        if (view.Directory() is { WalEnd: null, IsCrashedPrimary: true } && IsCurrentPrimary(view))
+        {
+            return new Decision.Wait(ReasonId.SteppingDown);
+        }
+
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return null;
+        }
+
+        var since = GetPollStart(view);
+        if (Candidates.PollIfStale(view, peers, since, ReasonId.WriteFaultPollingCandidates) is { } poll)
+        {
+            return poll;
+        }
+
+        var (server, standbys) = (view.State.Server, GetStandbys(view, wal, since));
+        if (!WasSent(view) || !server.WasWalTransferUnlimited)
+        {
+            return Send(wal, standbys, Instant.Never);
+        }
+
+        // A standby reports the new position only after it has replayed the WAL that was sent.
+        var hasSoleRecipientFailed = server.HasWalTransferFailed && standbys.Length < 2;
+        var hasStalled = view.At >= server.StandbyReplay.AdvancedAt + ReplayStallTimeout;
+        if (GetConfirmedLsn(view).IsKnown || hasSoleRecipientFailed || hasStalled)
+        {
+            return null;
+        }
+
+        return
+            Candidates.AreFresh(view, peers, view.At - ReplayPollInterval) || view.State.Peers.PollingSince is not null
+            ? new Decision.Wait(ReasonId.SteppingDown, view.At + ReplayPollInterval)
+            : new Decision.PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates);
+    }
+
+    /// <summary>Describes the WAL that a release would give up now; null if there is none or it is unknown.</summary>
+    public static string? DescribeLoss(NodeView view)
+    {
+        if (GetFinalWal(view) is not { } wal)
+        {
+            return null;
+        }
+
+        var best = GetStandbys(view, wal, GetStopTime(view)).MaxBy(standby => standby.Status.Position);
+        if (best is null)
+        {
+            return $"the local WAL ends at {wal.Final.Lsn}, and no candidate has reported how much of it has arrived";
+        }
+
+        var (position, missing) = (best.Status.Position, wal.Final.Lsn.AheadOf(best.Status.Position));
+        return HasAllWal(best, wal)
+            ? null
+            : $"the most advanced candidate, {best.Name}, lacks {missing} of WAL, from {position} to {wal.Final.Lsn}";
+    }
+
+    /// <summary>Decides to send the missing WAL.</summary>
+    /// <returns>The decision, or null if none of the standbys can receive any.</returns>
+    public static Decision? Send(CrashedWal wal, IEnumerable<PolledStandby> standbys, Instant deadline)
+    {
+        ImmutableArray<WalRecipient> recipients =
+        [
+            .. from standby in standbys
+            where CanReceive(standby, wal)
+            select new WalRecipient(standby.Address, standby.WalKey!, standby.Status.Position),
+        ];
+        if (recipients.IsEmpty)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.SendingMissingWal, new Facts { OtherLsn = wal.Final.Lsn });
+        return new Decision.StartJob(new JobSpec.SendWal(recipients, wal.Final, deadline), reason);
+    }
+}
+
+/// <summary>A candidate, its response to the last poll, and its <see cref="HaAgent.Model.Cluster.Member.WalKey"/>.</summary>
+internal sealed record PolledStandby(PeerAddress Address, PeerResponse.Answered Status, string? WalKey)
+{
+    public NodeName Name => Address.Name;
+}

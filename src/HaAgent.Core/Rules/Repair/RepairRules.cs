@@ -1,0 +1,416 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Jobs;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Repair;
+
+/// <summary>
+/// Detects whether the local timeline has diverged from the leader's. A diverged server is repaired with pg_rewind or
+/// by removing its data directory.
+/// </summary>
+/// <remarks>
+/// Data is changed only while another member is the running primary (invariant S5 of docs/invariants.md).
+/// </remarks>
+internal static class RepairRules
+{
+    /// <summary>The retry interval for a failed timeline comparison that is not urgent.</summary>
+    private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromMinutes(1);
+
+    public static readonly ImmutableArray<Rule> ForStoppedServer =
+    [
+        Rule.Automatic(
+            "W02",
+            "Wait until the end of the local WAL has been read before checking for divergence.",
+            WaitForWalEnd
+        ),
+        Rule.Automatic(
+            "W05",
+            "Wait for the new leader's first checkpoint before running pg_rewind.",
+            WaitForLeaderCheckpoint
+        ),
+        Rule.Automatic(
+            "W10",
+            "Run pg_rewind if the timeline has diverged, or if the server crashed on an older timeline.",
+            Rewind
+        ),
+        Rule.Automatic(
+            "W20",
+            "Remove the data directory after divergence or a failed pg_rewind if the settings allow it.",
+            RemoveDataDirectory
+        ),
+        Rule.Automatic("W40", "Keep a diverged server stopped until it can be repaired.", WaitForRepair),
+        Rule.Automatic("W50", "Compare timelines with the leader before starting PostgreSQL.", CompareStoppedServer),
+        Rule.Automatic(
+            "W60",
+            "Wait for the new leader to finish its promotion before comparing timelines.",
+            WaitForLeaderPromotion
+        ),
+    ];
+
+    public static readonly Rule CompareTimelines = Rule.Automatic(
+        "W70",
+        "Compare timelines with the leader if the running replica may have diverged.",
+        CompareRunningServer
+    );
+
+    /// <summary>
+    /// The rules for a running replica. They also apply while a standby is starting up, because the standby may be
+    /// waiting for WAL that no member has.
+    /// </summary>
+    public static readonly ImmutableArray<Rule> ForRunningReplica =
+    [
+        CompareTimelines,
+        Rule.Automatic("W80", "Stop a diverged replica so that it can be rewound or reinitialized.", StopForRepair),
+    ];
+
+    public static readonly Rule RestartAtIncompleteRecord = Rule.Automatic(
+        "W85",
+        "Restart a replica that waits for the rest of a WAL record that the leader's timeline lacks.",
+        SkipIncompleteRecord
+    );
+
+    /// <summary>
+    /// Returns whether the replica must not connect to the leader until their timelines have been compared.
+    /// </summary>
+    /// <remarks>
+    /// The comparison must come first if both timelines have the same ID. PostgreSQL requests WAL from the start of a
+    /// segment, so streaming would overwrite the records that show a divergence. If the comparison cannot be completed,
+    /// the replica is allowed to connect anyway.
+    /// </remarks>
+    public static bool MustCompareFirst(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || !HasLeadersTimelineId(view))
+        {
+            return false;
+        }
+
+        var canCompare = !view.IsLeaderless() && view.GetRunningPrimary() is not null && !view.IsPaused();
+        return canCompare && !HasComparisonFailedRecently(view);
+    }
+
+    /// <summary>Returns whether the settings allow the agent to repair the diverged server.</summary>
+    public static bool IsRepairAllowed(NodeView view) =>
+        view.State.Divergence.State == RewindState.Failed ? MayRemoveAfterFailedRewind(view) : MayRewindOrRemove(view);
+
+    /// <summary>Returns whether the data directory left by a failed pg_rewind can be removed now.</summary>
+    public static bool CanRemoveAfterFailedRewind(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.Failed || !MayRemoveAfterFailedRewind(view))
+        {
+            return false;
+        }
+
+        return view.GetRunningPrimary() is not null && !view.IsBackingOff(view.State.Server.RepairFailedAt);
+    }
+
+    private static Decision? WaitForWalEnd(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || view.Directory() is not { WalEnd: null })
+        {
+            return null;
+        }
+
+        // The timeline of a crashed server is known only from its WAL files, so the divergence check needs them.
+        return new Wait(ReasonId.ReadingWalEnd);
+    }
+
+    private static Decision? WaitForLeaderCheckpoint(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.GetRunningPrimary() is not { Remote: null } leader)
+        {
+            return null;
+        }
+
+        // Until the leader's first checkpoint after its promotion, its control file shows the old timeline, and
+        // pg_rewind would find nothing to do.
+        return view.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
+            ? new Wait(new Reason(ReasonId.RewindAwaitsCheckpoint, new Facts { Node = leader.Name }))
+            : null;
+    }
+
+    private static Decision? Rewind(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        var cause = view.HasDiverged()
+            ? "the local timeline has diverged"
+            : "PostgreSQL was not shut down cleanly and may have diverged";
+        var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name, Text = cause });
+        return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
+    }
+
+    private static Decision? RemoveDataDirectory(NodeView view)
+    {
+        if (view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        if (view.State.Divergence.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.RewindFailed, leader);
+            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterFailedRewind);
+        }
+
+        if (view.State.Divergence.State == RewindState.Needed && MayRemoveDivergedData(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.DivergedTimelines, leader);
+            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterDivergence);
+        }
+
+        return null;
+    }
+
+    private static Decision? WaitForRepair(NodeView view)
+    {
+        var hasRepairSource = view.HasOtherLeader() || view.GetRemotePrimary() is { HasAddress: true };
+        if (!hasRepairSource || !view.HasDiverged() || !IsRepairAllowed(view))
+        {
+            return null;
+        }
+
+        // Either the leader is not up yet, or the last repair attempt failed for a reason that may be temporary.
+        var source = view.GetRemotePrimary()?.Name ?? view.LeaderName();
+        return JobDecisions.WaitForRepairBackoff(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
+    }
+
+    private static Decision? CompareStoppedServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        return HasConsistentControlFile(view) || WasPrimaryWithLeadersTimelineId(view)
+            ? StartComparison(view, leader)
+            : null;
+    }
+
+    private static Decision? WaitForLeaderPromotion(NodeView view)
+    {
+        var isRepairPossible = MayRewindOrRemove(view) && !view.IsBackingOff(view.State.Server.RepairFailedAt);
+        if (view.State.Divergence.State != RewindState.CheckDue || !isRepairPossible || !IsLeaderAboutToBePrimary(view))
+        {
+            return null;
+        }
+
+        // Wait for the promotion, which is usually quick. A server that is started now might have to be stopped again
+        // for pg_rewind.
+        var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = view.LeaderName() });
+        if (!HasConsistentControlFile(view))
+        {
+            return new Wait(reason);
+        }
+
+        // A pre_promote script can take minutes, so limit the wait: read-only clients need a replica. Starting early is
+        // safe, because a former primary is kept out of load balancing until its timeline has been compared.
+        var stoppedAt = view.Postgres.Process is ServerProcess.None { Since: { } since } ? since : view.At;
+        var deadline = stoppedAt + view.Settings.LoopWait + view.Settings.RetryTimeout;
+        return view.At < deadline ? new Wait(reason, deadline) : null;
+    }
+
+    private static Decision? CompareRunningServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.GetRunningPrimary() is not { } leader || HasComparisonFailedRecently(view))
+        {
+            return null;
+        }
+
+        return StartComparison(view, leader);
+    }
+
+    private static Decision? StopForRepair(NodeView view)
+    {
+        if (view.GetRunningPrimary() is not { } leader || view.IsBackingOff(view.State.Server.RepairFailedAt))
+        {
+            return null;
+        }
+
+        if (view.State.Divergence.State == RewindState.Needed && MayRewindOrRemove(view))
+        {
+            var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+            return new StartJob(new JobSpec.Stop($"stopping PostgreSQL for pg_rewind from {leader.Name}"), reason);
+        }
+
+        if (view.State.Divergence.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            return new StartJob(
+                new JobSpec.Stop("reinitializing due to diverged timelines"),
+                ReasonId.RemoveAfterFailedRewind
+            );
+        }
+
+        return null;
+    }
+
+    private static Decision? SkipIncompleteRecord(NodeView view)
+    {
+        if (IncompleteRecord.FindAwaited(view) is not { } record || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        if (view.HasDiverged() || view.Postgres.Process is not ServerProcess.Running running)
+        {
+            return null;
+        }
+
+        // The comparison also prepares pg_wal, without which the restarted server would wait for the same record.
+        var last = view.State.Server.LastComparison;
+        if (last is { IsSwitchPrepared: true } && last.At > running.Since)
+        {
+            var reason = new Reason(ReasonId.SkippingIncompleteRecord, new Facts { LocalLsn = record });
+            return new StartJob(new JobSpec.Stop("stopping to skip an incomplete WAL record"), reason);
+        }
+
+        return last is { WasForIncompleteRecord: true } && view.IsBackingOff(last.At)
+            ? null
+            : StartComparison(view, leader, isForIncompleteRecord: true);
+    }
+
+    private static Decision? StartComparison(NodeView view, Upstream leader, bool isForIncompleteRecord = false)
+    {
+        var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = leader.Name });
+        var job = new JobSpec.CheckDivergence(leader) { IsForIncompleteRecord = isForIncompleteRecord };
+        return JobDecisions.StartRepair(view, job, reason);
+    }
+
+    private static bool ShouldRewind(NodeView view) =>
+        MayRewind(view) && (view.State.Divergence.State == RewindState.Needed || MustRewindWithoutComparison(view));
+
+    /// <summary>Returns whether a crashed server on an older timeline must go straight to pg_rewind.</summary>
+    /// <remarks>
+    /// After a crash, the end of the local timeline is unknown until recovery has run, and recovering as a replica
+    /// could serve rows that the cluster has lost. pg_rewind runs crash recovery itself and then determines whether a
+    /// rewind is needed.
+    /// </remarks>
+    private static bool MustRewindWithoutComparison(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || HasConsistentControlFile(view))
+        {
+            return false;
+        }
+
+        // After a rollback of the DCS, a higher timeline ID does not prove that the leader's history is newer.
+        var isLeaderOnNewerTimeline =
+            !view.State.Dcs.HasRolledBack && view.Cluster?.LeaderMember?.Timeline > view.GetDirectoryTimeline();
+        return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view);
+    }
+
+    /// <summary>
+    /// Returns whether the local WAL ends before the point at which the cluster switched from the local timeline to a
+    /// newer one. Also returns true if the server has less WAL than this node once had.
+    /// </summary>
+    /// <remarks>
+    /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
+    /// not have and that pg_rewind does not remove.
+    /// </remarks>
+    private static bool EndsBeforeSwitchPoint(NodeView view)
+    {
+        if (view.State.Data.WalEndIfBehind is not null)
+        {
+            return true;
+        }
+
+        if (view.Directory() is not { WalEnd: { } end } directory || view.Cluster?.History is not { } history)
+        {
+            return false;
+        }
+
+        // Unlike the end of the WAL, the final LSN of a crashed primary is exact, so it may equal the switch point.
+        return history.Any(entry =>
+            entry.ParentTimeline == end.Timeline
+            && (end.Lsn < entry.SwitchPoint || directory.CrashedWal?.Final.Lsn <= entry.SwitchPoint)
+        );
+    }
+
+    private static bool NeedsComparison(NodeView view)
+    {
+        // Skip the check during an election: it would delay the candidates.
+        if (view.IsLeaderless() || view.State.Divergence.State != RewindState.CheckDue)
+        {
+            return false;
+        }
+
+        // Even if the settings allow no repair, the comparison decides whether the replica may serve reads. A streaming
+        // replica may serve reads without a comparison, unless it has the leader's timeline ID, which could hide a
+        // divergence.
+        return MayRewindOrRemove(view)
+            || HasLeadersTimelineId(view)
+            || view.Sql() is { InRecovery: true, IsStreaming: false };
+    }
+
+    /// <summary>
+    /// Returns whether no crash recovery is pending: the control file shows a clean shutdown or a standby, or the
+    /// directory is a restored backup, whose control file was copied from a running server.
+    /// </summary>
+    private static bool HasConsistentControlFile(NodeView view) =>
+        view.Directory() is { HasBackupLabel: true }
+        || view.Directory()?.State
+            is ControlState.ShutDown
+                or ControlState.ShutDownInRecovery
+                or ControlState.InArchiveRecovery;
+
+    /// <summary>Returns whether the server was a primary with the same timeline ID as the leader.</summary>
+    /// <remarks>Two servers that were promoted independently might have chosen the same ID.</remarks>
+    private static bool WasPrimaryWithLeadersTimelineId(NodeView view) =>
+        view.Directory() is { HasStandbySignal: false } directory
+        && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
+
+    /// <summary>Returns whether the local timeline has the same ID as the leader's, and that ID is not 1.</summary>
+    /// <remarks>
+    /// With equal IDs, PostgreSQL streams even if the histories differ. Timeline 1 cannot differ, because no promotion
+    /// creates it.
+    /// </remarks>
+    private static bool HasLeadersTimelineId(NodeView view) =>
+        (view.Sql()?.Timeline ?? view.Directory()?.Checkpoint.Timeline) is { Value: > 1 } localTimeline
+        && localTimeline == view.Cluster?.LeaderMember?.Timeline;
+
+    private static bool HasComparisonFailedRecently(NodeView view)
+    {
+        var failedAt = view.State.Server.RepairFailedAt;
+        if (view.IsBackingOff(failedAt))
+        {
+            return true;
+        }
+
+        // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
+        // is logged on both servers. So retry less often if the replica is streaming or if the cluster follows a remote
+        // primary.
+        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { IsStreaming: true };
+        return retriesSlowly && view.At < failedAt + SlowRetryInterval;
+    }
+
+    /// <summary>Returns whether the agent is allowed to remove a diverged data directory.</summary>
+    /// <remarks>
+    /// Always false in a standby cluster: when the remote primary changes, all members might diverge at once, and every
+    /// copy of the data would be removed.
+    /// </remarks>
+    private static bool MayRemoveDivergedData(NodeView view) =>
+        view.Settings.RemoveDataDirectoryOnDivergedTimelines
+        && view.Settings.Standby is null
+        && !view.HasNewerHistory();
+
+    private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !view.HasNewerHistory();
+
+    private static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
+
+    private static bool MayRemoveAfterFailedRewind(NodeView view) =>
+        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+
+    private static bool IsLeaderAboutToBePrimary(NodeView view) =>
+        view.HasOtherLeader()
+        && view.GetRunningPrimary() is null
+        && view.Cluster?.LeaderMember
+            is { ConnUrl: not null, Role: PostgresRole.Replica or PostgresRole.Promoted or PostgresRole.Primary };
+}

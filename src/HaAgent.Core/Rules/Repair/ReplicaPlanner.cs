@@ -1,0 +1,112 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Jobs;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Repair;
+
+/// <summary>
+/// Chooses the source from which an empty data directory is filled: another member, a backup, or the remote primary of
+/// a standby cluster.
+/// </summary>
+internal static class ReplicaPlanner
+{
+    /// <summary>
+    /// Returns when the backoff after a failed replica creation ends, or null if no attempt has failed. If the leader
+    /// has changed since the failure, the backoff is only one <c>loop_wait</c>.
+    /// </summary>
+    public static Instant? GetRetryTime(NodeView view) =>
+        view.State.Server.RepairFailedAt
+        + view.State.Server.CreationBackoff.GetDelay(view.LeaderName(), view.Settings.LoopWait);
+
+    /// <summary>
+    /// Builds the decision to create a replica from a running member with the <c>clonefrom</c> tag, or else from the
+    /// leader. In a standby cluster that has had no leader for one <c>ttl</c>, the source is the remote primary.
+    /// </summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="leaderOnly">
+    /// True to ignore <c>clonefrom</c> tags, and to use pg_basebackup regardless of the configured methods.
+    /// </param>
+    /// <param name="isRequested">
+    /// True if the replica is created because an operator has requested a reinitialization.
+    /// </param>
+    /// <returns>The decision, or null if there is no source or the backoff after a failure has not ended.</returns>
+    public static Decision? TryCreate(NodeView view, bool leaderOnly = false, bool isRequested = false)
+    {
+        if (GetRetryTime(view) > view.At)
+        {
+            return null;
+        }
+
+        // If a standby cluster has had no leader for one ttl, all its members have probably lost their data
+        // directories. Take the base backup from the remote primary in that case.
+        if (
+            view.GetRemotePrimary() is { HasAddress: true } remote
+            && view.IsLeaderlessForTtl()
+            && view.Cluster is { HasValidInitialize: true, Initialize: { } systemId }
+        )
+        {
+            var remoteBackup = new JobSpec.BaseBackup(
+                remote,
+                IsSourceLeader: true,
+                isRequested,
+                ForceBaseBackup: leaderOnly,
+                systemId
+            );
+            return JobDecisions.StartRepair(
+                view,
+                remoteBackup,
+                new Reason(ReasonId.CloneFromRemote, new Facts { Node = remote.Name })
+            );
+        }
+
+        if (view.Cluster is not { LeaderMember: { ConnUrl: { } leaderUrl } leader } cluster || leader.Name == view.Self)
+        {
+            return null;
+        }
+
+        var source = leaderOnly ? leader : ChooseSource(view, cluster, leader);
+        var upstream = new Upstream(source.Name, source.ConnUrl ?? leaderUrl);
+        var backup = new JobSpec.BaseBackup(
+            upstream,
+            IsSourceLeader: source == leader,
+            isRequested,
+            ForceBaseBackup: leaderOnly,
+            cluster.Initialize ?? ""
+        );
+        var reasonId = source == leader ? ReasonId.CloneFromLeader : ReasonId.CloneFromReplica;
+        return JobDecisions.StartRepair(view, backup, new Reason(reasonId, new Facts { Node = source.Name }));
+    }
+
+    /// <summary>Builds the decision to create a replica from a backup while the cluster has no leader.</summary>
+    /// <returns>
+    /// The decision. Null if the cluster has a leader or is not initialized, if no replica creation method works
+    /// without a leader, or during the backoff after a failure.
+    /// </returns>
+    public static Decision? TryCreateWithoutLeader(NodeView view)
+    {
+        if (
+            !view.Settings.CanCreateReplicaWithoutLeader
+            || view.Cluster is not { Leader: null, HasValidInitialize: true, Initialize: { } systemId }
+        )
+        {
+            return null;
+        }
+
+        var job = new JobSpec.BaseBackup(Source: null, IsSourceLeader: false, SystemIdentifier: systemId);
+        return JobDecisions.StartRepair(view, job, ReasonId.CloneWithoutLeader);
+    }
+
+    private static Member ChooseSource(NodeView view, ClusterState cluster, Member leader)
+    {
+        var cloneSources = cluster
+            .Members.Where(member => member is { Tags.CloneFrom: true, IsRunning: true, ConnUrl: not null })
+            .Where(member => member.Name != view.Self && member.Name != leader.Name)
+            .ToArray();
+        return cloneSources.Length > 0 ? cloneSources[view.RandomNumber % cloneSources.Length] : leader;
+    }
+}

@@ -1,0 +1,87 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.State.Requests;
+
+namespace HaAgent.Core.Rules.Requests;
+
+/// <summary>
+/// Decides whether a request from the REST API can be carried out now. If Patroni rejects a request in the same
+/// situation, the response text is the same as Patroni's.
+/// </summary>
+internal static class RequestAdmission
+{
+    public static AdmissionResult Evaluate(NodeView view, RequestView request) =>
+        request.Request switch
+        {
+            OperatorRequest.Reload => new AdmissionResult.Admitted(),
+            OperatorRequest.ScheduleRestart => EvaluateScheduleRestart(view),
+            OperatorRequest.CancelRestart => EvaluateCancelRestart(view),
+            OperatorRequest.Failsafe failsafe => FailsafePromiseCheck.Evaluate(view, failsafe.Leader),
+
+            // The remaining requests need a current reading of the DCS.
+            _ when view.IsDcsUnavailable() => new AdmissionResult.Rejected(
+                RequestOutcome.Unavailable,
+                "DCS is not accessible"
+            ),
+            OperatorRequest.Reinitialize reinitialize => Reinitialization.Evaluate(view, reinitialize.Force),
+            OperatorRequest.Restart restart => Restart.Evaluate(view, restart.Filter),
+            OperatorRequest.CheckPromotion => PromotionCheck.Evaluate(view),
+            _ => SwitchoverChecks.Evaluate(view, request),
+        };
+
+    /// <summary>Checks whether a job, fencing, or an operation is in progress on the local server.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="force">
+    /// True for a forced reinitialization. It can replace a restart that has already stopped the server, or any earlier
+    /// reinitialization.
+    /// </param>
+    /// <returns>A rejection or a deferral if the server is busy, or null if the server is idle.</returns>
+    public static AdmissionResult? CheckBusy(NodeView view, bool force = false)
+    {
+        if (view.Job is { IsCancelRequested: true })
+        {
+            return new AdmissionResult.Deferred();
+        }
+
+        return GetCurrentActivity(view, force) is { } activity
+            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{activity} already in progress")
+            : null;
+    }
+
+    private static string? GetCurrentActivity(NodeView view, bool force)
+    {
+        if (view.Job is { } job)
+        {
+            return job.Label;
+        }
+
+        if (view.State.Server.IsBeingFenced)
+        {
+            return "demote";
+        }
+
+        var isReplaceable = view.State.Operation is Reinitialization or Restart { IsStopped: true };
+        return force && isReplaceable ? null : view.State.Operation?.Label;
+    }
+
+    private static AdmissionResult EvaluateScheduleRestart(NodeView view)
+    {
+        if (view.IsPaused())
+        {
+            return new AdmissionResult.Rejected(
+                RequestOutcome.NotAllowed,
+                "Can't schedule restart in the paused state"
+            );
+        }
+
+        return view.State.ScheduledRestart is not null
+            ? new AdmissionResult.Rejected(RequestOutcome.Conflict, "Another restart is already scheduled")
+            : new AdmissionResult.Admitted();
+    }
+
+    private static AdmissionResult EvaluateCancelRestart(NodeView view) =>
+        view.State.ScheduledRestart is null
+            ? new AdmissionResult.Rejected(RequestOutcome.NotFound, "no restarts are scheduled")
+            : new AdmissionResult.Admitted();
+}

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Requests;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Requests;
+
+/// <summary>Admits or rejects the requests that arrive through the REST API.</summary>
+internal static class RequestRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new(
+            "Q50",
+            "Admit or reject the oldest waiting request, after polling members or canceling a job if necessary.",
+            HandleNextRequest
+        ),
+    ];
+
+    private static Decision? HandleNextRequest(NodeView view)
+    {
+        // The primary's write authority depends on a failsafe request, so it must not wait behind a deferred one.
+        var waiting = view.Requests.Where(request => !request.IsAdmitted);
+        if (waiting.MinBy(request => request.Request is not OperatorRequest.Failsafe) is not { } next)
+        {
+            return null;
+        }
+
+        return RequestAdmission.Evaluate(view, next) switch
+        {
+            AdmissionResult.Rejected rejection => Reject(next, rejection),
+            AdmissionResult.PollFirst poll when view.State.Peers.PollingSince is null => new PollPeers(
+                poll.Peers,
+                Candidates.PollTimeout,
+                ReasonId.RequestPollingCandidates
+            ),
+            AdmissionResult.CancelJobFirst when view.Job is { } job => CancelJobFor(next, job),
+            AdmissionResult.Admitted => Admit(next),
+            _ => null,
+        };
+    }
+
+    private static RejectRequest Reject(RequestView request, AdmissionResult.Rejected rejection)
+    {
+        var reason = new Reason(ReasonId.RequestRejected, new Facts { Text = rejection.Text });
+        return new RejectRequest(request.Id, rejection.Outcome, rejection.Text, reason);
+    }
+
+    private static CancelJob CancelJobFor(RequestView request, JobView job)
+    {
+        var reasonId =
+            request.Request is OperatorRequest.CheckPromotion
+                ? ReasonId.PromotionCheckCancelsJob
+                : ReasonId.ReinitCancelsJob;
+        return new CancelJob(job.Id, new Reason(reasonId, new Facts { Text = job.Label }));
+    }
+
+    private static AdmitRequest Admit(RequestView request) =>
+        request.Request is OperatorRequest.Failsafe { Leader: var leader }
+            ? new AdmitRequest(request.Id, new Reason(ReasonId.FailsafeAcknowledged, new Facts { Node = leader }))
+            : new AdmitRequest(
+                request.Id,
+                new Reason(ReasonId.RequestAdmitted, new Facts { Text = Describe(request.Request) })
+            );
+
+    private static string? Describe(OperatorRequest request) =>
+        request switch
+        {
+            OperatorRequest.Switchover => "a switchover",
+            OperatorRequest.Failover => "a failover",
+            OperatorRequest.Restart => "a restart",
+            OperatorRequest.ScheduleRestart => "a scheduled restart",
+            OperatorRequest.CancelRestart => "the cancellation of the scheduled restart",
+            OperatorRequest.Reinitialize => "a reinitialization",
+            OperatorRequest.CheckPromotion => "a check for missing commits",
+            OperatorRequest.Reload => "a reload",
+            _ => null,
+        };
+}

@@ -1,0 +1,351 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.Rules.Jobs;
+using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Server;
+
+/// <summary>
+/// Checks the preconditions for running as a primary or a replica: a unique member name, a running lease guard, a
+/// usable data directory, and a DCS that describes the same cluster as the data directory. The lease guard is the
+/// process that stops PostgreSQL if the agent fails to renew its lease before the deadline.
+/// </summary>
+internal static class PreconditionRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("G01", "Exit if another running agent uses this member's name.", ExitIfNameInUse),
+        new(
+            "G02",
+            "After the lease guard has fired, wait until PostgreSQL is gone and the leader lock is released.",
+            WaitAfterGuardFired
+        ),
+        Rule.Automatic(
+            "G04",
+            "Release the leader lock if the lease guard or a required watchdog is unavailable.",
+            ReleaseIfUnguarded
+        ),
+        Rule.Automatic(
+            "G06",
+            "Wait for the lease guard to start before joining an election or becoming primary.",
+            WaitForGuard
+        ),
+        Rule.Automatic("G18", "Fence a primary whose data directory has disappeared.", FenceIfDirectoryEmpty),
+        new(
+            "G20",
+            "Release the leader lock if PostgreSQL is stopped and the data directory is unusable.",
+            ReleaseIfDirectoryUnusable
+        ),
+        new(
+            "G25",
+            "Wait while the data directory is unreadable, invalid, or damaged by an interrupted pg_rewind.",
+            WaitIfDirectoryUnusable
+        ),
+        new("G30", "Remove a data directory whose creation was interrupted.", RemoveIncompleteDirectory),
+        Rule.Automatic(
+            "G34",
+            "Stop a server that runs from a data directory whose creation was interrupted.",
+            StopIncompleteServer
+        ),
+        new(
+            "G50",
+            "Exit if the system identifier differs from the cluster's; during a pause, only release the lock and wait.",
+            HandleSystemIdMismatch
+        ),
+        Rule.Automatic(
+            "G60",
+            "Exit if PostgreSQL runs as a replica and the DCS does not know the cluster yet.",
+            ExitIfReplicaOfUnknownCluster
+        ),
+        new("G65", "Write the system identifier to the DCS if it is missing there.", WriteMissingSystemId),
+        new(
+            "G70",
+            "Restore a dynamic configuration that the DCS has lost, and clear a request that a rollback brought back.",
+            RepairKeys
+        ),
+        new("G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey),
+    ];
+
+    private static Decision? ExitIfNameInUse(NodeView view)
+    {
+        // Two agents with the same name would share one leader key. Most duplicates are detected at startup; this rule
+        // handles those that are detected later.
+        return view.State.IsNameTaken ? new Exit(1, StopFirst: false, ReasonId.DuplicateMemberName) : null;
+    }
+
+    private static Decision? WaitAfterGuardFired(NodeView view) =>
+        view.Guard.HasFired ? new Wait(ReasonId.GuardFired) : null;
+
+    private static Decision? ReleaseIfUnguarded(NodeView view)
+    {
+        // A standby cluster accepts no writes and needs no guard. Rule F70 handles a running primary.
+        if (view.Settings.Standby is not null || view.MayBeWritable() || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        if (!view.HasLease() || view.CheckGuard() is not { } reason)
+        {
+            return null;
+        }
+
+        var finalPosition = (view.State.Operation as Switchover)?.FinalPosition ?? Lsn.Unknown;
+        return new ReleaseLock(finalPosition, view.Settings.Ttl, reason);
+    }
+
+    private static Decision? WaitForGuard(NodeView view)
+    {
+        if (view.Settings.Standby is not null || view.Guard.MissingSince is null || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        // Rule F70 handles a primary. A server in recovery must wait here even if the node state still records it as a
+        // primary.
+        if (view.MayBeWritable() && !view.IsReplica())
+        {
+            return null;
+        }
+
+        var couldBecomePrimary = view.HasLease() || (view.IsLeaderless() && view.IsRunning());
+        return couldBecomePrimary ? new Wait(ReasonId.GuardStarting) : null;
+    }
+
+    private static Decision? FenceIfDirectoryEmpty(NodeView view)
+    {
+        if (view.Postgres.Directory is not DataDirectory.Empty || !view.MayBeWritable())
+        {
+            return null;
+        }
+
+        // The directory has disappeared, perhaps moved or unmounted. The server must not keep writing while another
+        // member is promoted.
+        return new Fence(view.At, ReasonId.DirectoryEmptyWhileLeading);
+    }
+
+    private static Decision? ReleaseIfDirectoryUnusable(NodeView view)
+    {
+        // Do not interrupt a handover. It already knows the final LSN, so it can finish while the disk is briefly
+        // unavailable.
+        if (view.IsRunning() || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        // If the directory is empty, release the lock even if the lease has not been confirmed yet.
+        var directory = view.Postgres.Directory;
+        var hasLockToRelease = view.HasLease() || (view.HasLeaderKey() && directory is DataDirectory.Empty);
+        if (!hasLockToRelease || FindDirectoryProblem(view) is not { } reason)
+        {
+            return null;
+        }
+
+        var abstainFor = directory is DataDirectory.Initialized or DataDirectory.Foreign
+            ? view.Settings.Ttl
+            : view.Settings.LoopWait;
+        return new ReleaseLock(Lsn.Unknown, abstainFor, reason);
+    }
+
+    private static Decision? WaitIfDirectoryUnusable(NodeView view)
+    {
+        switch (view.Postgres.Directory)
+        {
+            case DataDirectory.Unreadable unreadable when !view.IsRunning() && !IsHandingOver(view):
+                return new Wait(new Reason(ReasonId.DirectoryUnreadable, new Facts { Text = unreadable.Detail }));
+
+            case DataDirectory.Foreign foreign:
+                return new Wait(new Reason(ReasonId.DirectoryInvalid, new Facts { Text = foreign.Detail }));
+
+            // An interrupted pg_rewind leaves pages from two timelines, and PostgreSQL would start without noticing.
+            case DataDirectory.Initialized { IsDamaged: true } when !view.IsRunning():
+                var isAboutToBeRemoved = !view.IsPaused() && RepairRules.CanRemoveAfterFailedRewind(view);
+                return isAboutToBeRemoved ? null : new Wait(ReasonId.DirectoryDamaged);
+
+            default:
+                return null;
+        }
+    }
+
+    private static Decision? RemoveIncompleteDirectory(NodeView view)
+    {
+        if (view.Directory() is not { IsUnfinished: true } || view.IsRunning())
+        {
+            return null;
+        }
+
+        // The agent created this directory and it has never served the cluster, so removing it loses no data.
+        var job = new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null);
+        return JobDecisions.StartRepair(view, job, ReasonId.DirectoryIncomplete)
+            ?? JobDecisions.WaitForRepairBackoff(view, ReasonId.RepairBackoff);
+    }
+
+    private static Decision? StopIncompleteServer(NodeView view)
+    {
+        if (view.Directory() is not { IsUnfinished: true } || !view.IsRunning())
+        {
+            return null;
+        }
+
+        return new StartJob(
+            new JobSpec.Stop("stopping a server with an incomplete data directory", Immediate: true),
+            ReasonId.DirectoryIncomplete
+        );
+    }
+
+    private static Decision? HandleSystemIdMismatch(NodeView view)
+    {
+        if (!view.IsForeignCluster())
+        {
+            return null;
+        }
+
+        var identifiers = new Facts { Text = view.Cluster?.Initialize, OtherText = view.Directory()?.SystemIdentifier };
+        if (!view.IsPaused())
+        {
+            return new Exit(1, StopFirst: true, new Reason(ReasonId.SystemIdMismatch, identifiers));
+        }
+
+        var reason = new Reason(ReasonId.SystemIdMismatchInPause, identifiers);
+        return view.HasLeaderKey() ? new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, reason) : new Wait(reason);
+    }
+
+    private static Decision? ExitIfReplicaOfUnknownCluster(NodeView view)
+    {
+        // Only a primary or a stopped server may register an existing cluster in an empty DCS. A standby cluster is
+        // exempt because it has no primary.
+        if (view.Settings.Standby is not null || !view.IsReplica())
+        {
+            return null;
+        }
+
+        if (!IsSystemIdMissingInDcs(view) || !IsFirstContactWithDcs(view) || view.State.Dcs.HasRolledBack)
+        {
+            return null;
+        }
+
+        return new Exit(1, StopFirst: false, ReasonId.RunningAsReplicaWithoutInitialize);
+    }
+
+    private static Decision? WriteMissingSystemId(NodeView view)
+    {
+        if (
+            !IsSystemIdMissingInDcs(view)
+            || !MayWriteSystemId(view)
+            || view.Directory() is not { SystemIdentifier: var systemId }
+        )
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.WritingSystemId, new Facts { Text = systemId });
+        return new WriteInitializeKey(systemId, KeyExists: view.Cluster?.Initialize is not null, reason);
+    }
+
+    private static Decision? RepairKeys(NodeView view) => RestoreMissingConfig(view) ?? RepairAfterRollback(view);
+
+    private static Decision? RestoreMissingConfig(NodeView view)
+    {
+        if (view.Cluster is not { } cluster || (cluster.Config is { } config && !config.HasLostSettings(view.Settings)))
+        {
+            return null;
+        }
+
+        // During a pause no leader is elected, and an operator cannot end the pause while /config is missing. Any
+        // member is therefore allowed to restore /config, but only after one ttl without a leader. A leader must get
+        // the chance to write first, because it might know that the pause has already ended.
+        var isPausedWithoutLeader = view.IsLeaderlessForTtl() && view.IsPaused();
+        var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Dcs.HasJoined && cluster.Initialize != "";
+        return view.HoldsLock() || mayRestoreWithoutLock
+            ? new WriteConfig(cluster.ConfigVersion, ReasonId.RestoringConfig)
+            : null;
+    }
+
+    private static Decision? RepairAfterRollback(NodeView view)
+    {
+        if (view.Cluster is not { } cluster || view.State.Dcs.Rollback is not { } rollback)
+        {
+            return null;
+        }
+
+        // Trust only a leader that has actually been the primary under this lock. A node that merely finds its name in
+        // a restored leader key may have missed changes to the configuration.
+        var isActiveLeader = view.HoldsLock() && view.State.Leadership.Origin == LockOrigin.Incumbent;
+        var mayWriteConfig = isActiveLeader || (view.IsPaused() && view.IsLeaderlessForTtl());
+        if (rollback.StaleConfigVersion == cluster.ConfigVersion && mayWriteConfig)
+        {
+            return new WriteConfig(cluster.ConfigVersion, ReasonId.ReplacingRolledBackConfig);
+        }
+
+        return isActiveLeader && view.HasRolledBackRequest()
+            ? SwitchoverRules.ClearRequest(view, ReasonId.RequestFromRollback)
+            : null;
+    }
+
+    private static Decision? DeleteOrphanedLeaderKey(NodeView view)
+    {
+        if (
+            view.Cluster?.OrphanedLeaderVersion is not { } version
+            || view.State.Dcs.LeaderOrphanedSince is not { } since
+        )
+        {
+            return null;
+        }
+
+        // The key may have replaced that of a primary, which can rely on its last renewal for one ttl. A later renewal
+        // would have changed the key's version.
+        return view.At >= since + view.Settings.Ttl ? new DeleteLeaderKey(version, ReasonId.LeaderKeyOrphaned) : null;
+    }
+
+    private static bool MayWriteSystemId(NodeView view)
+    {
+        if (!view.IsPaused())
+        {
+            return view.HasLeaderKey() || IsFirstContactWithDcs(view);
+        }
+
+        // An operator cannot end a pause while the initialize key is missing, so any member restores that key. That
+        // includes a restarted agent, which knows of the pause only from the configuration in its data directory.
+        return view.Cluster?.Initialize is null && (view.HoldsLock() || view.IsLeaderlessForTtl());
+    }
+
+    /// <summary>Returns whether this agent has seen no sign of the cluster in the DCS.</summary>
+    /// <remarks>
+    /// An unreadable initialize key shows that the cluster exists. The next leader rewrites that key.
+    /// </remarks>
+    private static bool IsFirstContactWithDcs(NodeView view) =>
+        view.IsLeaderless() && !view.State.Dcs.HasJoined && view.Cluster?.IsUnreadable(DcsRecord.Initialize) != true;
+
+    private static bool IsSystemIdMissingInDcs(NodeView view) =>
+        view.Cluster is { HasValidInitialize: false } && view.Directory() is { IsUnfinished: false };
+
+    private static bool IsHandingOver(NodeView view) =>
+        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+
+    /// <summary>
+    /// Returns why a primary cannot be started from the data directory, or null if no problem is known.
+    /// </summary>
+    private static Reason? FindDirectoryProblem(NodeView view) =>
+        view.Postgres.Directory switch
+        {
+            DataDirectory.Unreadable unreadable => new Reason(
+                ReasonId.DirectoryUnreadable,
+                new Facts { Text = unreadable.Detail }
+            ),
+            DataDirectory.Empty => ReasonId.DirectoryEmptyWhileLeading,
+            DataDirectory.Foreign => ReasonId.DirectoryInvalidWhileLeading,
+
+            // A directory that was mounted or copied into place may lack acknowledged commits.
+            _ when view.State.Server.IsDirectoryReplaced => ReasonId.DirectoryReplacedWhileLeading,
+            DataDirectory.Initialized { IsDamaged: true } => ReasonId.DirectoryDamaged,
+            _ => null,
+        };
+}

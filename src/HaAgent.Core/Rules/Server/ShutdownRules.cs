@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Server;
+
+/// <summary>
+/// Rules for an agent that has been asked to exit: hand over the leader lock, stop PostgreSQL, and exit.
+/// </summary>
+internal static class ShutdownRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("Z10", "During a pause, exit and leave PostgreSQL and the leader lock as they are.", ExitIfPaused),
+        new("Z20", "Shut down the primary in order to hand over the leader lock.", StopPrimary),
+        new("Z25", "Release the leader lock at once if there is no primary to hand over.", ReleaseUnusedLock),
+        new("Z28", "Wait to be removed from the synchronous standbys before stopping.", WaitForSyncRelease),
+        new("Z30", "Stop PostgreSQL.", StopServer),
+        .. HandoverRules.All,
+        new("Z82", "Delete the initialize key of an unfinished bootstrap.", AbandonBootstrap),
+        new("Z90", "Exit when PostgreSQL has stopped.", ExitWhenStopped),
+    ];
+
+    private static Decision? ExitIfPaused(NodeView view)
+    {
+        // A switchover in progress must finish first. Otherwise this node would keep the lock with a stopped server.
+        return view.IsPaused() && !IsHandingOver(view) ? new Exit(0, StopFirst: false, ReasonId.ShutdownInPause) : null;
+    }
+
+    private static Decision? StopPrimary(NodeView view)
+    {
+        if (!view.IsPrimary() || !view.HasLease() || view.State.Operation is Switchover)
+        {
+            return null;
+        }
+
+        var job = new JobSpec.StopForHandover(
+            NodeName.None,
+            ForShutdown: true,
+            IsManualFailover: false,
+            DcsVersion.Absent
+        );
+        return new StartJob(job, ReasonId.ShutdownStoppingPrimary)
+        {
+            NewOperation = new Switchover(NodeName.None, ForShutdown: true),
+        };
+    }
+
+    private static Decision? ReleaseUnusedLock(NodeView view)
+    {
+        var isUnpromotedReplica = view.IsReplica() && !view.MayBeWritable() && !view.State.Server.IsPromotionIssued;
+        var isStoppedWithoutHandover = !view.IsRunning() && !IsHandingOver(view);
+        if (!view.HoldsLock() || !(isUnpromotedReplica || isStoppedWithoutHandover))
+        {
+            return null;
+        }
+
+        return new ReleaseLock(Lsn.Unknown, TimeSpan.MaxValue, ReasonId.ShutdownReleasingLock);
+    }
+
+    private static Decision? WaitForSyncRelease(NodeView view) =>
+        view.State.Operation is Switchover ? null : SyncRelease.WaitIfSynchronous(view);
+
+    private static Decision? StopServer(NodeView view)
+    {
+        if (!view.IsRunning() || view.State.Operation is Switchover)
+        {
+            return null;
+        }
+
+        var hasBootstrapFailed = view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };
+        return new StartJob(
+            new JobSpec.Stop("shutdown", Immediate: hasBootstrapFailed),
+            ReasonId.ShutdownStoppingServer
+        );
+    }
+
+    private static Decision? AbandonBootstrap(NodeView view) =>
+        view.State.Operation is Bootstrap && view.Cluster is { Initialize: "" }
+            ? new DeleteInitializeKey(ReasonId.BootstrapAbandoned)
+            : null;
+
+    private static Decision? ExitWhenStopped(NodeView view) =>
+        view.IsRunning()
+            ? new Wait(ReasonId.WaitingForServerExit)
+            : new Exit(0, StopFirst: false, ReasonId.ShutdownComplete);
+
+    private static bool IsHandingOver(NodeView view) =>
+        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+}

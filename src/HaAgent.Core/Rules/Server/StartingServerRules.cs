@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.Rules.Repair;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.Server;
+
+/// <summary>
+/// Rules for a postmaster that runs but cannot be queried, because it is starting up or not responding.
+/// </summary>
+internal static class StartingServerRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("S01", "Take no action during a pause.", WaitIfPaused),
+        new(
+            "S05",
+            "Release the leader lock if PostgreSQL is still starting up as a standby.",
+            ReleaseIfStartingAsStandby
+        ),
+        CrashHandoverRules.InterruptRecovery,
+        new("S30", "Fail over after primary_start_timeout if another member can take over.", FailOverAfterStartTimeout),
+        new("S50", "Wait for the leader's server to start.", WaitForLeaderStartup),
+        .. RepairRules.ForRunningReplica,
+        new("S60", "Wait for the replica to start.", WaitForReplicaStartup),
+        new("S90", "Wait for PostgreSQL to respond.", WaitForResponse),
+    ];
+
+    private static Decision? WaitIfPaused(NodeView view)
+    {
+        if (!view.IsPaused())
+        {
+            return null;
+        }
+
+        return view.IsDcsUnavailable()
+            ? new Wait(ReasonId.DcsUnavailable)
+            : new Wait(new Reason(ReasonId.PauseReplica, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? ReleaseIfStartingAsStandby(NodeView view)
+    {
+        if (!view.HoldsLock() || !view.IsStartingStandby())
+        {
+            return null;
+        }
+
+        // A standby leader gets its WAL from the remote primary and does not depend on the other members, so it keeps
+        // the lock until primary_start_timeout expires.
+        if (view.Settings.Standby is not null && view.At < GetStartDeadline(view))
+        {
+            return null;
+        }
+
+        // The start job has already timed out. The standby may need WAL that only the other members have, so release
+        // the lock and let one of them lead.
+        return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.LeaderStillStartingAsStandby);
+    }
+
+    private static Decision? FailOverAfterStartTimeout(NodeView view)
+    {
+        var deadline = GetStartDeadline(view);
+        var hasTimedOut = view.State.Server.RejectingSince is not null && view.At >= deadline;
+        if (!view.HasLease() || !view.IsStartingUp() || !hasTimedOut)
+        {
+            return null;
+        }
+
+        var candidates = Candidates.GetAllFailoverTargets(view);
+        if (
+            Candidates.PollIfStale(
+                view,
+                candidates,
+                since: deadline,
+                CreateReasonWithDeadline(view, ReasonId.StartTimedOut)
+            ) is
+            { } poll
+        )
+        {
+            return poll;
+        }
+
+        return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
+            ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
+            : new Fence(view.At, CreateReasonWithDeadline(view, ReasonId.StartTimedOut));
+    }
+
+    private static Decision? WaitForLeaderStartup(NodeView view) =>
+        view.HasLease() && view.IsStartingUp()
+            ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartingAsPrimary))
+            : null;
+
+    private static Decision? WaitForReplicaStartup(NodeView view) =>
+        view.IsStartingUp() ? new Wait(ReasonId.StartingAsReplica) : null;
+
+    private static Decision? WaitForResponse(NodeView view)
+    {
+        var error = (view.Postgres.Sql as SqlReading.Unknown)?.Detail ?? "";
+        return new Wait(new Reason(ReasonId.ServerNotResponding, new Facts { RawError = error }));
+    }
+
+    private static Instant GetStartDeadline(NodeView view) =>
+        (view.State.Server.RejectingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
+
+    private static Reason CreateReasonWithDeadline(NodeView view, ReasonId reasonId) =>
+        new(reasonId, new Facts { Remaining = GetStartDeadline(view) - view.At, Deadline = GetStartDeadline(view) });
+}

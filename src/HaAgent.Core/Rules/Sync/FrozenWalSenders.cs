@@ -1,0 +1,48 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Server;
+
+namespace HaAgent.Core.Rules.Sync;
+
+/// <summary>
+/// Finds the WAL senders of a synchronous primary that may be frozen. A frozen WAL sender does not reload the
+/// configuration, does not enforce <c>wal_sender_timeout</c>, and ignores SIGTERM.
+/// </summary>
+/// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
+internal static class FrozenWalSenders
+{
+    /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
+    public static IEnumerable<WalSender> GetStalled(NodeView view) =>
+        view.HasValidAuthority() ? GetStalledFor(view, StandbyProgress.StallTimeout) : [];
+
+    /// <summary>
+    /// Returns whether a standby no longer counts as connected, because its WAL sender has stalled for <c>ttl</c>. The
+    /// member key of a standby whose host is lost expires after the same time.
+    /// </summary>
+    public static bool IsDisconnected(NodeView view, string name)
+    {
+        var timeout =
+            view.Settings.Ttl > StandbyProgress.StallTimeout ? view.Settings.Ttl : StandbyProgress.StallTimeout;
+        return view.Sql() is { } sql
+            && StandbyTrust.GetSenders(sql, name) is { IsEmpty: false } senders
+            && senders.All(sender => view.State.Replication.Senders.HasStalledFor(sender, timeout));
+    }
+
+    /// <summary>
+    /// Returns a stalled WAL sender that still has a synchronous priority, although <c>synchronous_standby_names</c> no
+    /// longer lists its standby. Returns null if there is none.
+    /// </summary>
+    public static WalSender? FindWithStalePriority(NodeView view)
+    {
+        var progress = view.State.Replication;
+        return GetStalledFor(view, StandbyProgress.StallTimeout)
+            .FirstOrDefault(sender =>
+                progress.IsReloadComplete
+                && sender is { CanAcknowledge: true, SyncPriority: > 0 }
+                && !progress.ParsedNames.Names.Contains(sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
+            );
+    }
+
+    private static IEnumerable<WalSender> GetStalledFor(NodeView view, TimeSpan duration) =>
+        (view.Sql()?.WalSenders ?? []).Where(sender => view.State.Replication.Senders.HasStalledFor(sender, duration));
+}

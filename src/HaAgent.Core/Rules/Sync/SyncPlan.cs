@@ -1,0 +1,229 @@
+namespace HaAgent.Core.Rules.Sync;
+
+/// <summary>
+/// The content of <c>/sync</c>, which determines which members may succeed this leader. A voter may become leader if it
+/// finds <see cref="Quorum"/> other voters that are not ahead of it.
+/// </summary>
+/// <param name="Voters">The leader and the standbys listed in <c>/sync</c>, excluding this node.</param>
+public readonly record struct SyncElectionQuorum(MemberSet Voters, int Quorum)
+{
+    /// <summary>Allows only this node to be leader. This is always safe, because this node has every commit.</summary>
+    public static SyncElectionQuorum OnlyThisNode => default;
+}
+
+/// <summary>
+/// The content of <c>synchronous_standby_names</c>: which standbys must confirm a commit before it is acknowledged.
+/// </summary>
+/// <param name="Confirmations">
+/// How many of <see cref="Standbys"/> must confirm. If this exceeds their number, commits block.
+/// </param>
+/// <param name="IsQuorum">True for <c>ANY n</c>, false for <c>FIRST n</c>.</param>
+public readonly record struct SyncCommitQuorum(MemberSet Standbys, int Confirmations, bool IsQuorum);
+
+/// <summary>The input of <see cref="SyncPlan.GetNextStep"/>.</summary>
+/// <param name="IsLeaderInSyncKey">Whether <c>/sync</c> names this node as the leader.</param>
+/// <param name="Election">The current content of <c>/sync</c>.</param>
+/// <param name="Commit">The commit quorum in effect on the server.</param>
+/// <param name="Selected">
+/// The standbys that should be synchronous. In mode <c>on</c>, there are at most <see cref="NodeCount"/>.
+/// </param>
+/// <param name="CaughtUp">
+/// The standbys of <see cref="Commit"/> that have confirmed all WAL written before that quorum took effect.
+/// </param>
+/// <param name="NodeCount"><c>synchronous_node_count</c>, at least 1.</param>
+/// <param name="RequiresAllStandbys">
+/// True in mode <c>on</c>, where every listed standby has every commit; false in mode <c>quorum</c>.
+/// </param>
+/// <param name="IsStrict">Whether commits must block if there is no standby.</param>
+public readonly record struct SyncSituation(
+    bool IsLeaderInSyncKey,
+    SyncElectionQuorum Election,
+    SyncCommitQuorum Commit,
+    MemberSet Selected,
+    MemberSet CaughtUp,
+    int NodeCount,
+    bool RequiresAllStandbys,
+    bool IsStrict
+)
+{
+    /// <summary>
+    /// Whether a frozen WAL sender keeps the priority that an earlier commit quorum gave it. With <c>FIRST n</c>,
+    /// PostgreSQL would wait for that WAL sender, so <c>ANY n</c> is used even if all listed standbys must confirm.
+    /// </summary>
+    public bool HasStalePriority { get; init; }
+}
+
+/// <summary>
+/// One change to synchronous replication. It must be applied and observed before the next one is planned.
+/// </summary>
+public abstract record SyncStep
+{
+    private SyncStep() { }
+
+    /// <summary>Writes <c>/sync</c> with this node as the leader.</summary>
+    public sealed record WriteElectionQuorum(SyncElectionQuorum To) : SyncStep;
+
+    /// <summary>Sets <c>synchronous_standby_names</c> and waits until the value is in effect.</summary>
+    public sealed record SetCommitQuorum(SyncCommitQuorum To) : SyncStep;
+}
+
+/// <summary>Plans changes to <c>/sync</c> and <c>synchronous_standby_names</c>, one safe step at a time.</summary>
+/// <remarks>
+/// docs/adr/0020-one-plan-for-synchronous-replication.md shows why no step can lose a commit. A test checks all states
+/// of up to five nodes.
+/// </remarks>
+public static class SyncPlan
+{
+    /// <summary>
+    /// Returns whether the safety condition holds: for each commit acknowledged under <paramref name="commit"/>, every
+    /// set of members that can elect a leader includes a member that has the commit.
+    /// </summary>
+    public static bool QuorumsOverlap(SyncElectionQuorum election, SyncCommitQuorum commit) =>
+        election.Voters.IsEmpty || election.Quorum + commit.Confirmations >= (election.Voters | commit.Standbys).Count;
+
+    /// <summary>
+    /// Returns the weakest commit quorum that can apply during a reload. Processes reload one by one, so a process may
+    /// still require the old number of confirmations while it counts a standby that only the new value lists.
+    /// </summary>
+    /// <remarks>
+    /// See <c>SyncRepGetSyncRecPtr</c> in PostgreSQL's <c>syncrep.c</c>: each WAL sender uses its own copy of the
+    /// parameter, but reads the other senders' priorities from shared memory.
+    /// </remarks>
+    public static SyncCommitQuorum GetQuorumDuringReload(SyncCommitQuorum from, SyncCommitQuorum to) =>
+        from == to
+            ? to
+            : to with
+            {
+                Standbys = from.Standbys | to.Standbys,
+                Confirmations = Math.Min(from.Confirmations, to.Confirmations),
+            };
+
+    /// <summary>
+    /// Returns the weakest commit quorum that is safe with the given <c>/sync</c>. Used for a promotion and for a start
+    /// as primary.
+    /// </summary>
+    public static SyncCommitQuorum GetWeakestSafeQuorum(SyncElectionQuorum election, bool isQuorum) =>
+        new(election.Voters, election.Voters.Count - election.Quorum, isQuorum && !election.Voters.IsEmpty);
+
+    /// <summary>Returns the next step toward the configured synchronous replication.</summary>
+    /// <returns>The step, or null if no change is needed or a standby must catch up first.</returns>
+    public static SyncStep? GetNextStep(in SyncSituation state)
+    {
+        if (!QuorumsOverlap(state.Election, state.Commit))
+        {
+            // Something other than the agent has changed /sync or synchronous_standby_names. Allow only this node to be
+            // leader, which is always safe.
+            return new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
+        }
+
+        if (!state.IsLeaderInSyncKey)
+        {
+            // After a promotion, keep the voters and record the new leader.
+            return new SyncStep.WriteElectionQuorum(state.Election);
+        }
+
+        if (state.Selected.IsEmpty && state.IsStrict)
+        {
+            return PlanStrictWithoutStandbys(state);
+        }
+
+        var needed = state.RequiresAllStandbys ? state.Selected.Count : Math.Min(state.NodeCount, state.Selected.Count);
+        var isQuorum = (!state.RequiresAllStandbys || state.HasStalePriority) && needed > 0;
+        var commit = new SyncCommitQuorum(state.Selected, needed, isQuorum);
+        var duringReload = GetQuorumDuringReload(state.Commit, commit);
+        var election = state.RequiresAllStandbys
+            ? PlanElectionForModeOn(state, duringReload)
+            : PlanElectionForModeQuorum(state, needed, duringReload);
+
+        // In mode "on", other members assume that every standby in /sync has every commit. If /sync still has a nonzero
+        // quorum from mode "quorum", it must therefore be reset to 0 first.
+        var mustClearQuorumFirst = state.RequiresAllStandbys && state.Election.Quorum > 0;
+        if (commit != state.Commit && !mustClearQuorumFirst && QuorumsOverlap(state.Election, duringReload))
+        {
+            return new SyncStep.SetCommitQuorum(commit);
+        }
+
+        return election != state.Election ? new SyncStep.WriteElectionQuorum(election) : null;
+    }
+
+    /// <summary>
+    /// Returns the next step in strict mode when no standby is available. Commits must wait for the standbys in
+    /// <c>/sync</c>, or for a placeholder name if <c>/sync</c> lists none.
+    /// </summary>
+    private static SyncStep? PlanStrictWithoutStandbys(in SyncSituation state)
+    {
+        var blocking = new SyncCommitQuorum(
+            state.Election.Voters,
+            Math.Max(1, state.Election.Voters.Count - state.Election.Quorum),
+            IsQuorum: !state.RequiresAllStandbys
+        );
+        if (blocking == state.Commit)
+        {
+            return null;
+        }
+
+        return QuorumsOverlap(state.Election, GetQuorumDuringReload(state.Commit, blocking))
+            ? new SyncStep.SetCommitQuorum(blocking)
+            : new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
+    }
+
+    /// <summary>
+    /// Returns the members that have all transactions committed before the current commit quorum took effect.
+    /// </summary>
+    private static MemberSet GetCaughtUpMembers(in SyncSituation state) =>
+        state.Election.Quorum == 0 ? state.Election.Voters | state.CaughtUp : state.CaughtUp;
+
+    private static SyncElectionQuorum PlanElectionForModeOn(in SyncSituation state, SyncCommitQuorum duringReload)
+    {
+        var caughtUpElection = new SyncElectionQuorum(
+            state.Commit.Confirmations == state.Commit.Standbys.Count
+                ? state.Selected & GetCaughtUpMembers(state) & state.Commit.Standbys
+                : default,
+            0
+        );
+        return QuorumsOverlap(caughtUpElection, duringReload) ? caughtUpElection : SyncElectionQuorum.OnlyThisNode;
+    }
+
+    private static SyncElectionQuorum PlanElectionForModeQuorum(
+        in SyncSituation state,
+        int needed,
+        SyncCommitQuorum duringReload
+    )
+    {
+        if (state.Selected.IsEmpty)
+        {
+            return SyncElectionQuorum.OnlyThisNode;
+        }
+
+        // Prefer to drop all voters that are no longer selected. If the remaining set is too small to elect a leader,
+        // add them back one by one.
+        var voters = state.Selected;
+        for (var deselected = state.Election.Voters - state.Selected; ; deselected -= deselected.First)
+        {
+            // The election quorum must cover new commits, under both the current and the next
+            // synchronous_standby_names. It must also cover old commits. Those are covered if the quorum is at least
+            // the number of voters that might lack them, or if every set that can elect a leader under the new /sync
+            // could also do so under the old one.
+            var quorumForNewCommits = Math.Max(
+                (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
+                (voters | duringReload.Standbys).Count - duringReload.Confirmations
+            );
+            var quorumForOldCommits = Math.Min(
+                (voters - GetCaughtUpMembers(state)).Count,
+                state.Election.Quorum + (voters - state.Election.Voters).Count
+            );
+            var quorum = Math.Max(Math.Max(quorumForNewCommits, quorumForOldCommits), voters.Count - needed);
+            if (quorum < voters.Count)
+            {
+                return new SyncElectionQuorum(voters, quorum);
+            }
+
+            if (deselected.IsEmpty)
+            {
+                return state.Election; // No standby has caught up yet, so keep /sync unchanged.
+            }
+
+            voters |= deselected.First;
+        }
+    }
+}

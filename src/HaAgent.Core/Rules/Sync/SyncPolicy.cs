@@ -1,0 +1,386 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Server;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Sync;
+
+/// <summary>
+/// Determines the next change to synchronous replication on the local server. <see cref="SyncPlan"/> does the planning;
+/// this class translates between member names and the planner's bit sets.
+/// </summary>
+/// <remarks>See docs/adr/0020-one-plan-for-synchronous-replication.md.</remarks>
+internal static class SyncPolicy
+{
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>The longest time after a change for which the server is probed at the fast interval.</summary>
+    private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>One change to <c>/sync</c> or to <c>synchronous_standby_names</c>.</summary>
+    internal abstract record SyncChange
+    {
+        /// <summary>Write <c>/sync</c> if the key still has the expected version.</summary>
+        public sealed record WriteSyncKey(int Quorum, ImmutableArray<string> Standbys, DcsVersion ExpectedVersion)
+            : SyncChange;
+
+        /// <summary>Clear <c>/sync</c> because synchronous replication no longer applies.</summary>
+        public sealed record ClearSyncKey(DcsVersion ExpectedVersion) : SyncChange;
+
+        /// <summary>Set <c>synchronous_standby_names</c>.</summary>
+        public sealed record SetStandbyNames(string Value) : SyncChange;
+    }
+
+    /// <summary>
+    /// Returns the next change, or null if no change is needed or none can be made now, for example because the last
+    /// change has not been observed yet.
+    /// </summary>
+    /// <remarks>
+    /// Planning continues while a job stops the server for a switchover or a restart. Such a job begins with a
+    /// checkpoint, which can take a long time, and clients keep writing meanwhile.
+    /// </remarks>
+    public static SyncChange? GetNextChange(NodeView view)
+    {
+        var state = view.State.Replication;
+        var isOtherJobRunning = view.Job is not (null or { Spec: JobSpec.StopForHandover or JobSpec.StopForRestart });
+        if (
+            view.Sql() is not { } sql
+            || isOtherJobRunning
+            || state.IsStepInProgress
+            || sql.QueriedAt < state.LastStepEndedAt
+        )
+        {
+            return null;
+        }
+
+        if (sql.InRecovery)
+        {
+            return GetChangeForStandby(view, sql);
+        }
+
+        if (!view.HoldsLock() || view.Cluster is not { } cluster || state.OverwrittenVersion == cluster.Sync.Version)
+        {
+            return null;
+        }
+
+        if (!view.Settings.Sync.IsOn)
+        {
+            return cluster.Sync.IsActive ? new SyncChange.ClearSyncKey(cluster.Sync.Version) : null;
+        }
+
+        if (
+            state.MustEmptySyncKey
+            || cluster.Sync.IsUnreadable
+            || view.State.Dcs.Rollback?.StaleSyncVersion == cluster.Sync.Version
+        )
+        {
+            return new SyncChange.WriteSyncKey(Quorum: 0, Standbys: [], cluster.Sync.Version);
+        }
+
+        // The plan is safe only if at most two values of synchronous_standby_names are in use at a time, so the
+        // previous reload must be complete.
+        return state.IsReloadComplete ? PlanChange(view, sql, cluster) : null;
+    }
+
+    private static SyncChange? GetChangeForStandby(NodeView view, SqlReading.Answered sql)
+    {
+        if (view.IsStandbyLeader())
+        {
+            // A leftover /sync key must not restrict the election after the standby cluster is promoted again.
+            return
+                view.HasLease()
+                && view.Cluster is { Sync: { IsActive: true } sync }
+                && view.State.Replication.OverwrittenVersion != sync.Version
+                ? new SyncChange.ClearSyncKey(sync.Version)
+                : null;
+        }
+
+        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty
+        // synchronous_standby_names. So give the standby a placeholder value in advance.
+        return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
+            ? new SyncChange.SetStandbyNames(SyncStandbyNamesSyntax.Placeholder)
+            : null;
+    }
+
+    private static SyncChange? PlanChange(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var state = view.State.Replication;
+        var current = state.ParsedNames;
+        var selected = SelectStandbys(view, sql, cluster, current);
+        var index = new MemberIndex(
+            [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. selected],
+            view.Self.Value
+        );
+        var settings = GetSettings(view);
+        var situation = new SyncSituation(
+            IsLeaderInSyncKey: cluster.Sync.Leader == view.Self,
+            index.ToElectionQuorum(cluster.Sync),
+            new SyncCommitQuorum(index.ToSet(current.Names), current.RequiredCount, current.IsQuorum),
+            index.ToSet(selected),
+            index.ToSet(state.CaughtUp.Intersect(current.Names)),
+            settings.NodeCount,
+            RequiresAllStandbys: settings.Mode == SyncMode.On,
+            settings.IsStrict
+        )
+        {
+            HasStalePriority = FrozenWalSenders.FindWithStalePriority(view) is not null,
+        };
+        if (
+            state.NamesWritten != sql.SynchronousStandbyNames
+            && SyncPlan.QuorumsOverlap(situation.Election, situation.Commit)
+        )
+        {
+            // The configuration files may hold a different synchronous_standby_names than the server uses, and any
+            // reload would activate that value. Make the files and the server agree before planning further.
+            return new SyncChange.SetStandbyNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
+        }
+
+        return SyncPlan.GetNextStep(situation) switch
+        {
+            SyncStep.WriteElectionQuorum { To: var to } => new SyncChange.WriteSyncKey(
+                to.Quorum,
+                index.ToNames(to.Voters),
+                cluster.Sync.Version
+            ),
+            SyncStep.SetCommitQuorum { To: var to } => new SyncChange.SetStandbyNames(FormatStandbyNames(to, index)),
+            _ => null,
+        };
+    }
+
+    /// <summary>Returns whether <c>/sync</c> lists the standby, and no change is about to remove it.</summary>
+    public static bool WillStaySynchronous(NodeView view, NodeName name)
+    {
+        var state = view.State.Replication;
+        if (view.Sql() is not { } sql || view.Cluster is not { } cluster || state.IsStepInProgress)
+        {
+            return false;
+        }
+
+        var isObserved = !(sql.QueriedAt < state.LastStepEndedAt) && state.OverwrittenVersion != cluster.Sync.Version;
+        var isListed =
+            cluster.Sync.Lists(name) && state.ParsedNames.Names.Any(listed => IsSameName(listed, name.Value));
+        return isObserved && isListed && GetTrustedStandbys(view, sql, cluster).Contains(name.Value);
+    }
+
+    /// <summary>Returns the name of a synchronous standby that is connected but confirms no WAL, or null.</summary>
+    public static string? FindStalledStandby(NodeView view) =>
+        view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.Replication.HasStalled);
+
+    /// <summary>
+    /// Returns whether commits are blocked because strict mode is on and no standby is available; null if this cannot
+    /// be determined now.
+    /// </summary>
+    public static bool? AreCommitsBlocked(NodeView view)
+    {
+        if (view.Settings.Sync is not { IsOn: true, IsStrict: true })
+        {
+            return false;
+        }
+
+        return view.HasLease() && view.Cluster is { } cluster && view.Sql() is { InRecovery: false } sql
+            ? GetTrustedStandbys(view, sql, cluster).IsEmpty
+            : null;
+    }
+
+    /// <summary>
+    /// Returns whether the server can be promoted without skipping a required wait for synchronous standbys.
+    /// </summary>
+    /// <remarks>
+    /// After synchronous mode is turned on, the result is false until the checkpointer has reloaded the configuration.
+    /// </remarks>
+    public static bool IsReadyForSyncCommits(NodeView view) =>
+        view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view));
+
+    /// <summary>
+    /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
+    /// </summary>
+    /// <remarks>
+    /// Commits block while a synchronous standby is missing, so the leader probes every second. It probes even more
+    /// often while a change is taking effect.
+    /// </remarks>
+    public static TimeSpan? GetProbeInterval(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || !view.HasLease() || view.Sql() is not { } sql)
+        {
+            return null;
+        }
+
+        if (sql.InRecovery)
+        {
+            return IsReadyForSyncCommits(view) ? null : FastProbeInterval;
+        }
+
+        var isSettling =
+            view.State.Replication.LastStepEndedAt is { } changedAt
+            && view.At < changedAt + SettlingTimeout
+            && (sql.QueriedAt < changedAt || !HaveAllStandbysCaughtUp(view));
+        return !view.State.Replication.IsReloadComplete || isSettling ? FastProbeInterval : ProbeInterval;
+    }
+
+    /// <summary>
+    /// Returns whether all listed standbys have confirmed the WAL that was written before the current list took effect.
+    /// </summary>
+    private static bool HaveAllStandbysCaughtUp(NodeView view) =>
+        view.State.Replication is { CatchUpLsn.IsKnown: true } state
+        && state.ParsedNames.Names.All(state.CaughtUp.Contains);
+
+    /// <summary>
+    /// Returns the <c>synchronous_standby_names</c> to set before this node starts to accept writes, or null if
+    /// synchronous mode is off or the DCS is unavailable. With this value, every member that can win an election under
+    /// the current <c>/sync</c> has every commit.
+    /// </summary>
+    public static string? GetInitialStandbyNames(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { } sync)
+        {
+            return null;
+        }
+
+        var index = new MemberIndex([.. sync.Voters, sync.Leader.Value], view.Self.Value);
+        var quorum = SyncPlan.GetWeakestSafeQuorum(
+            index.ToElectionQuorum(sync),
+            isQuorum: view.Settings.Sync.Mode == SyncMode.Quorum
+        );
+        return quorum.Standbys.IsEmpty && view.Settings.Sync.IsStrict
+            ? SyncStandbyNamesSyntax.Format(
+                new SyncStandbyList(1, [], view.Settings.Sync.Mode == SyncMode.Quorum),
+                isStrict: true
+            )
+            : FormatStandbyNames(quorum, index);
+    }
+
+    /// <summary>
+    /// Like <see cref="GetInitialStandbyNames"/>, but returns null (keep the current value) while a step of the plan is
+    /// in progress, because that step might change <c>/sync</c>.
+    /// </summary>
+    public static string? GetStandbyNamesForRestart(NodeView view) =>
+        view.State.Replication.IsStepInProgress ? null : GetInitialStandbyNames(view);
+
+    /// <summary>
+    /// Returns the standbys that should be synchronous. If the last such standby has just disconnected, it still counts
+    /// for one <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict
+    /// mode needs no such delay, because it never falls back to asynchronous replication.
+    /// </summary>
+    private static ImmutableArray<string> SelectStandbys(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        SyncStandbyList current
+    )
+    {
+        var selected = GetTrustedStandbys(view, sql, cluster);
+        if (!selected.IsEmpty || view.Settings.Sync.IsStrict)
+        {
+            return selected;
+        }
+
+        return [.. current.Names.Where(name => MayReconnect(view, cluster, name))];
+    }
+
+    private static bool MayReconnect(NodeView view, ClusterState cluster, string name)
+    {
+        var progress = view.State.Replication;
+        var member = cluster.Members.FirstOrDefault(member => IsSameName(member.Name.Value, name));
+        var isEligible = member is null ? !view.IsMemberListComplete() : !member.Tags.NoSync;
+        var hasStreamedRecently =
+            progress.StreamedAt.TryGetValue(name, out var streamedAt) && view.At < streamedAt + view.Settings.LoopWait;
+        return isEligible && hasStreamedRecently && !IsExcluded(view, name);
+    }
+
+    private static bool IsExcluded(NodeView view, string name) =>
+        view.State.Replication.Distrusted.Names.Contains(name) || FrozenWalSenders.IsDisconnected(view, name);
+
+    /// <summary>
+    /// Returns the settings to plan with. The number of confirmations does not grow while a WAL sender is frozen,
+    /// because that process may release commits once more with its old number when it resumes.
+    /// </summary>
+    private static SyncSettings GetSettings(NodeView view)
+    {
+        var settings = view.Settings.Sync;
+        var current = Math.Max(1, view.State.Replication.ParsedNames.RequiredCount);
+        return FrozenWalSenders.FindWithStalePriority(view) is null
+            ? settings
+            : settings with
+            {
+                NodeCount = Math.Min(settings.NodeCount, current),
+            };
+    }
+
+    private static ImmutableArray<string> GetTrustedStandbys(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster
+    )
+    {
+        var progress = view.State.Replication;
+        var senders = sql.WalSenders.RemoveAll(sender => IsExcluded(view, sender.ApplicationName));
+
+        // A new leader chooses its standbys as they connect. That must not displace an accepted switchover candidate.
+        var request = Candidates.MayBeReconnecting(view) ? view.GetFailoverRequest() : null;
+        return SyncCandidates.SelectStandbys(
+            sql with
+            {
+                WalSenders = senders,
+            },
+            cluster,
+            GetSettings(view),
+            view.Self,
+            progress.HasStalled,
+            preferred: request is { IsSwitchover: true } ? request.Candidate : default
+        );
+    }
+
+    private static string FormatStandbyNames(SyncCommitQuorum quorum, MemberIndex index) =>
+        SyncStandbyNamesSyntax.Format(
+            new SyncStandbyList(quorum.Confirmations, index.ToNames(quorum.Standbys), quorum.IsQuorum),
+            isStrict: false
+        );
+
+    private static bool IsSameName(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Maps the names of the other members to bit positions in a <see cref="MemberSet"/>.</summary>
+    private sealed class MemberIndex(IEnumerable<string> names, string self)
+    {
+        /// <summary>A <see cref="MemberSet"/> is a 64-bit mask.</summary>
+        private const int MaxMembers = 64;
+
+        private readonly ImmutableArray<string> _names =
+        [
+            .. names
+                .Where(name => name.Length > 0 && !IsSameName(name, self))
+                .Distinct(StringComparer.OrdinalIgnoreCase)
+                .Order(StringComparer.OrdinalIgnoreCase)
+                .Take(MaxMembers),
+        ];
+
+        public MemberSet ToSet(IEnumerable<string> members)
+        {
+            var bits = 0UL;
+            foreach (var name in members)
+            {
+                var bit = _names.IndexOf(name, 0, _names.Length, StringComparer.OrdinalIgnoreCase);
+                bits |= bit < 0 ? 0 : 1UL << bit;
+            }
+
+            return new MemberSet(bits);
+        }
+
+        /// <summary>
+        /// Returns the members that may succeed this node as leader according to <c>/sync</c>. This node's own entry is
+        /// ignored, because this node has every commit.
+        /// </summary>
+        public SyncElectionQuorum ToElectionQuorum(SyncState sync) =>
+            sync is { IsActive: true, IsUnreadable: false }
+                ? new SyncElectionQuorum(ToSet([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
+                : SyncElectionQuorum.OnlyThisNode;
+
+        public ImmutableArray<string> ToNames(MemberSet members) =>
+            [.. _names.Where((_, bit) => (members.Bits >> bit & 1) != 0)];
+    }
+}

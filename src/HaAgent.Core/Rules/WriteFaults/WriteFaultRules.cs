@@ -1,0 +1,299 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.WriteFaults;
+
+/// <summary>
+/// Rules for a server that hangs or cannot take writes. They also apply while a job is running, because the same fault
+/// usually blocks the job.
+/// </summary>
+/// <remarks>See docs/adr/0038-write-probe.md.</remarks>
+internal static class WriteFaultRules
+{
+    /// <summary>
+    /// How long a server may hang before its shutdown is escalated to SIGKILL, unless <c>unwritable_timeout</c> is
+    /// shorter. A manual failover does not wait.
+    /// </summary>
+    private static readonly TimeSpan HungShutdownTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time for fencing a server that does not hang, and so may still shut down cleanly.</summary>
+    private static readonly TimeSpan CleanFenceTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan KillInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long killed processes may take to exit. With large <c>shared_buffers</c>, the kernel needs seconds to free
+    /// their memory.
+    /// </summary>
+    private static readonly TimeSpan ExitGrace = TimeSpan.FromSeconds(5);
+
+    /// <summary>Replaces <see cref="ExitGrace"/> if the processes are probably blocked on the disk.</summary>
+    private static readonly TimeSpan ExitGraceOnHungDisk = TimeSpan.FromSeconds(1);
+
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("K10", "Release the leader lock if PostgreSQL was killed but its processes cannot exit.", ReleaseIfKilled),
+        new(
+            "K15",
+            "Release the leader lock when the lease has expired while a start is blocked on the disk.",
+            ReleaseIfStartIsBlocked
+        ),
+        new("K20", "Wait for killed processes to exit, unless the agent has been asked to exit.", WaitIfKilled),
+        new("K30", "Kill PostgreSQL if it hangs while it is being stopped.", KillIfShutdownHangs),
+        new(
+            "K35",
+            "After a server that could not take writes has stopped, send the candidates the WAL that they lack.",
+            SendMissingWal
+        ),
+        new(
+            "K40",
+            "Release the leader lock after a server that could not take writes has stopped, if a healthy member can take over and a restart would not keep more commits or slots.",
+            ReleaseAfterStop
+        ),
+        Rule.Automatic(
+            "K50",
+            "Stop a server whose fault persists, in order to fail over to a healthy member or to restart it in place.",
+            StopFaultyServer
+        ),
+    ];
+
+    public static readonly Rule Report = new(
+        "K90",
+        "Report that the server cannot take writes, and why there is no failover yet.",
+        ReportFault
+    );
+
+    /// <summary>
+    /// Returns whether this leader must let its write authority expire: it is stepping down, but a job that could still
+    /// start a primary is blocked on the disk, so releasing the lock early would be unsafe.
+    /// </summary>
+    public static bool MustLetLeaseExpire(NodeView view) =>
+        (view.State.WriteHealth.SteppingDownSince is not null || view.IsKilled())
+        && view.Job is { Spec.MakesWritable: true };
+
+    private static Decision? ReleaseIfKilled(NodeView view)
+    {
+        if (!view.IsKilled() || !HasLockToRelease(view) || view.Job is { Spec: JobSpec.StartPrimary })
+        {
+            return null;
+        }
+
+        // This release checks no candidate and sends no WAL, so first give the processes time to exit.
+        var health = view.State.WriteHealth;
+        var grace = health.Fault == WriteFault.DiskHung ? ExitGraceOnHungDisk : ExitGrace;
+        if (view.HasLease() && health.AwaitingExitSince + grace is { } graceEnd && view.At < graceEnd)
+        {
+            return new Wait(ReasonId.KilledProcessesRemain, graceEnd);
+        }
+
+        return Release(view, ReasonId.KilledProcessesRemain);
+    }
+
+    private static Decision? ReleaseIfStartIsBlocked(NodeView view)
+    {
+        // The leader key does not expire by itself, because its lease is still renewed for the member key.
+        var hasLeaseExpired = MustLetLeaseExpire(view) && !view.HasLease() && !view.MayBeWritable();
+        return hasLeaseExpired && HasLockToRelease(view) ? Release(view, ReasonId.SteppedDown) : null;
+    }
+
+    private static Decision? WaitIfKilled(NodeView view)
+    {
+        // A server that has just been killed during a job normally exits at once, and the job then ends.
+        var isWaitingForJob = view.Job is not null && !view.State.WriteHealth.HasFault;
+        if (!view.IsKilled() || isWaitingForJob)
+        {
+            return null;
+        }
+
+        return view.State.IsShutdownRequested && view.Job is not { Spec.MakesWritable: true }
+            ? new Exit(0, StopFirst: false, ReasonId.KilledProcessesRemain)
+            : new Wait(ReasonId.KilledProcessesRemain);
+    }
+
+    private static Decision? KillIfShutdownHangs(NodeView view)
+    {
+        var health = view.State.WriteHealth;
+        if (view.Job is not { Spec.StopsServer: true } job || !view.IsRunning() || !health.Fault.IsHang())
+        {
+            return null;
+        }
+
+        var isOverdue =
+            job.Spec is JobSpec.StopForHandover { IsManualFailover: true }
+            || health.FailingFor >= HungShutdownTimeout
+            || health.FailingFor >= view.Settings.UnwritableTimeout;
+        var wasJustKilled = view.At < health.KilledAt + KillInterval;
+        return isOverdue && !wasJustKilled
+            ? new KillServer(StepDownPolicy.CreateReason(view, ReasonId.ShutdownHangs))
+            : null;
+    }
+
+    private static Decision? SendMissingWal(NodeView view)
+    {
+        if (!IsHandingOverAfterStop(view))
+        {
+            return null;
+        }
+
+        if (view.Directory() is { WalEnd: null })
+        {
+            return new Wait(ReasonId.SteppingDown);
+        }
+
+        var (peers, since) = (GetCandidates(view), MissingWal.GetPollStart(view));
+        if (Candidates.PollIfStale(view, peers, since, ReasonId.WriteFaultPollingCandidates) is { } poll)
+        {
+            return poll;
+        }
+
+        return MissingWal.SendBeforeRelease(view, peers);
+    }
+
+    private static Decision? ReleaseAfterStop(NodeView view)
+    {
+        if (!IsHandingOverAfterStop(view))
+        {
+            return null;
+        }
+
+        var (peers, finalLsn) = (GetCandidates(view), MissingWal.GetConfirmedLsn(view));
+        var mayRelease = view.State.Operation switch
+        {
+            // The candidate of a manual failover needs no election.
+            Switchover { IsFailover: true } => !Candidates.GetPeersAbleToTakeOver(view, peers, Lsn.Unknown).IsEmpty,
+
+            // A switchover must not lose a commit for as long as this server can be started again.
+            Switchover when !finalLsn.IsKnown && !view.State.WriteHealth.HasFault => false,
+            _ when !finalLsn.IsKnown && StepDownPolicy.CanRecoverInPlace(view) => false,
+            not Switchover when StepDownPolicy.CanRecoverInPlace(view) && SlotCopies.DescribeLoss(view) is not null =>
+                false,
+            _ => StepDownPolicy.HasSuccessor(view, peers),
+        };
+        return mayRelease ? Release(view, ReasonId.SteppedDown) with { FinalPosition = finalLsn } : null;
+    }
+
+    /// <summary>
+    /// Returns whether the server has been stopped because of a fault, or has failed to shut down cleanly in a manual
+    /// failover, and this node still holds the lock.
+    /// </summary>
+    private static bool IsHandingOverAfterStop(NodeView view)
+    {
+        var isWanted =
+            view.State.WriteHealth.SteppingDownSince is not null
+            || view.State.Operation is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
+        var isConfirming = view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+        return isWanted
+            && !isConfirming
+            && view.HoldsLock()
+            && view.IsStoppedAndIdle()
+            && !view.State.IsShutdownRequested;
+    }
+
+    private static ImmutableArray<PeerAddress> GetCandidates(NodeView view) =>
+        view.State.Operation is Switchover { IsFailover: true } failover
+            ? Candidates.GetFailoverTargets(view, failover.Candidate)
+            : Candidates.GetSwitchoverTargets(view);
+
+    private static Decision? StopFaultyServer(NodeView view)
+    {
+        if (!StepDownPolicy.IsDue(view) || IsLeaderChangeInProgress(view))
+        {
+            return null;
+        }
+
+        // Without the DCS the server would not be started again, and its open sessions may still be working.
+        if (view.IsDcsUnavailable())
+        {
+            return view.HasValidAuthority() && view.MayBeWritable() ? FenceIfPromisesBlockFailover(view) : null;
+        }
+
+        if (view.State.WriteHealth.Fault == WriteFault.ShuttingDown)
+        {
+            return view.Job is null
+                ? new StartJob(new JobSpec.StopForRestart(Checkpoint: false), ReasonId.CompletingShutdown)
+                : null;
+        }
+
+        return view.HoldsLock() && !StepDownPolicy.PrefersRestart(view) ? FailOverOrRestart(view) : RestartIfHung(view);
+    }
+
+    private static Fence? RestartIfHung(NodeView view)
+    {
+        // Fencing cancels the job. Any other job may have done hours of work, or stops the server anyway.
+        var mayCancelJob = view.Job?.Spec is null or JobSpec.StartPrimary or JobSpec.StartReplica or JobSpec.Promote;
+
+        // During its restart, a member with less WAL could win the election.
+        var isCandidate = view.IsReplica() && view.IsLeaderless() && !view.IsLeaderlessForTtl();
+        return view.State.WriteHealth.Fault.IsProcessHang() && mayCancelJob && !isCandidate
+            ? new Fence(view.At, StepDownPolicy.CreateReason(view, ReasonId.RestartingHungServer))
+            : null;
+    }
+
+    private static Decision? FailOverOrRestart(NodeView view)
+    {
+        var peers = Candidates.GetSwitchoverTargets(view);
+        if (!Candidates.AreFresh(view, peers, since: default))
+        {
+            return StartPoll(view, peers);
+        }
+
+        return StepDownPolicy.HasSuccessor(view, peers) ? FenceForFailover(view) : RestartIfHung(view);
+    }
+
+    private static Decision? FenceIfPromisesBlockFailover(NodeView view)
+    {
+        var peers = FailsafePolicy.GetOtherMembers(view);
+        if (!Candidates.AreFresh(view, peers, since: default))
+        {
+            return StartPoll(view, peers);
+        }
+
+        var couldTakeOver = Eligibility
+            .GetFreshResponses(view)
+            .Any(peer => peer.Answer is { IsBoundByPromise: true, HasWriteFault: false });
+        return couldTakeOver ? FenceForFailover(view) : null;
+    }
+
+    // Do not wait for the poll. It is repeated for as long as the fault lasts, and would hold up the later rules.
+    private static PollPeers? StartPoll(NodeView view, ImmutableArray<PeerAddress> peers) =>
+        view.State.Peers.PollingSince is null
+            ? new PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates)
+            : null;
+
+    private static Fence FenceForFailover(NodeView view)
+    {
+        var deadline = view.State.WriteHealth.Fault.IsHang()
+            ? view.At
+            : Instant.Min(view.At + CleanFenceTime, view.Authority.GuardAt);
+        return new Fence(deadline, StepDownPolicy.CreateReason(view, ReasonId.WriteFaultTimedOut));
+    }
+
+    private static Decision? ReportFault(NodeView view) =>
+        StepDownPolicy.Describe(view) is { } reason ? new Wait(reason) : null;
+
+    /// <summary>Returns whether the leader key names this node and has not just been released.</summary>
+    private static bool HasLockToRelease(NodeView view) =>
+        view.HoldsLock() || (view.HasLeaderKey() && view.At >= view.State.Leadership.AbstainUntil);
+
+    private static bool IsLeaderChangeInProgress(NodeView view) =>
+        view.State.WriteHealth.SteppingDownSince is not null
+        || view.State.Operation is Switchover { Step: not SwitchoverStep.StopFailed }
+        || view.State.IsShutdownRequested;
+
+    private static ReleaseLock Release(NodeView view, ReasonId reasonId) =>
+        new(Lsn.Unknown, view.Settings.LoopWait, reasonId)
+        {
+            IsVoluntary =
+                view.State.WriteHealth.SteppingDownSince is not null && view.State.Operation is not Switchover,
+        };
+}

@@ -1,0 +1,134 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Dcs;
+
+/// <summary>
+/// Records that the DCS was restored, wiped or replaced, and that no leader has repaired the cluster's keys yet.
+/// </summary>
+/// <param name="Evidence">
+/// How the rollback was detected, for the log. The text describes the DCS, as in "its cluster ID changed".
+/// </param>
+/// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
+public sealed record DcsRollback(Instant NoticedAt, string Evidence)
+{
+    /// <summary>Whether the last leader that this node saw before the rollback was this node itself.</summary>
+    public bool WasLeader { get; init; }
+
+    /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
+    public (DcsVersion? Key, DcsVersion? Member) LeaderVersions { get; init; }
+
+    /// <summary>
+    /// Whether the rollback happened while the agent was down. If so, the agent may not have seen the last changes that
+    /// were made before the rollback.
+    /// </summary>
+    public bool WasAgentDown { get; init; }
+
+    /// <summary>
+    /// The version of <c>/config</c> if the rollback restored an older configuration; otherwise null.
+    /// </summary>
+    public DcsVersion? StaleConfigVersion { get; init; }
+
+    /// <summary>
+    /// The version of <c>/failover</c> if the rollback may have restored an old request; otherwise null.
+    /// </summary>
+    public DcsVersion? StaleFailoverVersion { get; init; }
+
+    /// <summary>The version of <c>/sync</c> when the rollback was noticed; null if the key was inactive.</summary>
+    public DcsVersion? StaleSyncVersion { get; init; }
+
+    /// <summary>Detects a rollback by comparing two successive snapshots.</summary>
+    /// <returns>Null if <paramref name="current"/> is a possible successor of <paramref name="previous"/>.</returns>
+    internal static DcsRollback? Detect(ClusterState previous, ClusterState current, Instant at)
+    {
+        // Ignore a cluster that was not initialized: a failed bootstrap deletes its keys, and that is not a rollback.
+        if (
+            !previous.HasValidInitialize
+            || (FindEvidence(previous.Mark, current.Mark) ?? FindEvidence(previous, current)) is not { } evidence
+        )
+        {
+            return null;
+        }
+
+        var isConfigOlder =
+            current.Config is { } config
+            && config.Json != previous.Config?.Json
+            && config.Version.IsOlderThan(previous.ConfigVersion);
+        return Create(current, at, evidence) with
+        {
+            StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
+            StaleFailoverVersion =
+                current.Failover.IsPresent && current.Failover != previous.Failover ? current.Failover.Version : null,
+        };
+    }
+
+    /// <summary>
+    /// Detects a rollback by comparing the agent's first snapshot with the values that the previous agent process
+    /// saved.
+    /// </summary>
+    /// <returns>Null if <paramref name="current"/> is a possible successor of the saved values.</returns>
+    internal static DcsRollback? DetectAtStartup(DcsMark mark, Timeline timeline, ClusterState current, Instant at)
+    {
+        var evidence = FindEvidence(mark, current.Mark);
+        if (evidence is null && timeline > current.HighestTimeline)
+        {
+            evidence =
+                $"its highest timeline is {current.HighestTimeline}, but the cluster has reached timeline {timeline}";
+        }
+
+        if (evidence is null)
+        {
+            return null;
+        }
+
+        return Create(current, at, evidence) with
+        {
+            WasAgentDown = true,
+            StaleFailoverVersion = current.Failover.IsPresent ? current.Failover.Version : null,
+        };
+    }
+
+    /// <summary>
+    /// Returns whether <c>/config</c> exists, and <c>/config</c>, <c>/failover</c> and <c>/sync</c> no longer have
+    /// their stale versions.
+    /// </summary>
+    internal bool IsRepairedIn(ClusterState cluster) =>
+        cluster.Config is not null
+        && cluster.ConfigVersion != StaleConfigVersion
+        && cluster.Failover.Version != StaleFailoverVersion
+        && cluster.Sync.Version != StaleSyncVersion;
+
+    private static DcsRollback Create(ClusterState current, Instant at, string evidence) =>
+        new(at, evidence)
+        {
+            LeaderVersions = (current.Leader?.Version, current.LeaderMember?.KeyVersion),
+            StaleSyncVersion = current.Sync.IsActive ? current.Sync.Version : null,
+        };
+
+    private static string? FindEvidence(DcsMark previous, DcsMark current)
+    {
+        if (previous.ClusterId != 0 && previous.ClusterId != current.ClusterId)
+        {
+            return $"its cluster ID changed from {previous.ClusterId:x} to {current.ClusterId:x}";
+        }
+
+        if (!current.Version.IsOlderThan(previous.Version))
+        {
+            return null;
+        }
+
+        return current.Version == DcsVersion.Absent
+            ? "the keys of this cluster are gone"
+            : $"the keys of this cluster went from revision {previous.Version} to revision {current.Version}";
+    }
+
+    private static string? FindEvidence(ClusterState previous, ClusterState current)
+    {
+        if (current.Leader is { } now && previous.Leader is { } before && now.Version.IsOlderThan(before.Version))
+        {
+            return "an older leader key has reappeared";
+        }
+
+        return current.Epoch != previous.Epoch ? "its Raft term, its revision or the version of a key decreased" : null;
+    }
+}

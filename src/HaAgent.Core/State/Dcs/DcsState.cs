@@ -1,0 +1,135 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Dcs;
+
+/// <summary>What this node remembers from successive DCS snapshots.</summary>
+public sealed record DcsState
+{
+    /// <summary>The last snapshot that had a leader; null if there was none.</summary>
+    public ClusterState? LastWithLeader { get; private init; }
+
+    /// <summary>
+    /// How and when the leader key disappeared; null while there is a leader, or if this node has never seen one.
+    /// </summary>
+    public LeaderLoss? Loss { get; private init; }
+
+    /// <summary>
+    /// When this node last saw a change in the leader key, the leader's member key or <c>/status</c>.
+    /// </summary>
+    public Instant? LeaderActiveAt { get; private init; }
+
+    /// <summary>
+    /// The time since which the DCS has been continuously available and has contained this node's member key; null if
+    /// the DCS is unavailable or lacks that key.
+    /// </summary>
+    public Instant? RegisteredSince { get; private init; }
+
+    /// <summary>
+    /// Whether this node has seen an initialized cluster in the DCS or has been the leader. If so, the checks for a
+    /// node that joins a cluster are skipped.
+    /// </summary>
+    public bool HasJoined { get; private init; }
+
+    /// <summary>The last snapshot; null before the first one.</summary>
+    public ClusterState? Last { get; private init; }
+
+    /// <summary>Since when the leader key has been orphaned and unchanged; null if it is not orphaned.</summary>
+    public Instant? LeaderOrphanedSince { get; private init; }
+
+    /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
+    public Instant? LeaderChangedAt { get; private init; }
+
+    /// <summary>When this node last saw <c>/failover</c> change; null if it has not.</summary>
+    public Instant? RequestChangedAt { get; private init; }
+
+    /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
+    public DcsRollback? Rollback { get; private init; }
+
+    /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
+    public bool HasRolledBack { get; private init; }
+
+    /// <summary>The state that determines whether timing settings below Patroni's minimums are allowed.</summary>
+    public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
+
+    /// <summary>
+    /// Returns whether the last leader provably released the lock: the leader key is gone, but its lease still exists.
+    /// </summary>
+    /// <remarks>
+    /// This test is stricter than <see cref="LeaderLoss.Cause"/>, because a wrong result could allow two primaries. It
+    /// also requires <c>/failsafe</c> to be unchanged: another member might have become leader between two snapshots
+    /// and now be running in failsafe mode. Such a leader would have written that key first.
+    /// </remarks>
+    internal bool WasLockReleased(ClusterState cluster) =>
+        cluster.VanishedLock is { IsLeaseAlive: true } vanished
+        && vanished.Key.LeaseId == LastWithLeader?.Leader?.LeaseId
+        && LastWithLeader.FailsafeVersion == cluster.FailsafeVersion;
+
+    internal DcsState WithSnapshot(ClusterState cluster, DcsRollback? rollback) =>
+        this with
+        {
+            Last = cluster,
+            Rollback = rollback,
+            HasRolledBack = HasRolledBack || rollback is not null,
+        };
+
+    /// <summary>Records when keys have changed. Call it before <see cref="WithSnapshot"/>.</summary>
+    internal DcsState WithChangeTimes(ClusterState cluster, Instant at)
+    {
+        var isSameOrphan = cluster.OrphanedLeaderVersion == Last?.OrphanedLeaderVersion;
+        var orphanedSince = isSameOrphan ? LeaderOrphanedSince : at;
+        var previous = Last ?? cluster;
+        var hasNewLeader = cluster.Leader is not null && cluster.LeaderName != previous.LeaderName;
+        return this with
+        {
+            LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
+            LeaderChangedAt = hasNewLeader ? at : LeaderChangedAt,
+            RequestChangedAt = cluster.Failover == previous.Failover ? RequestChangedAt : at,
+        };
+    }
+
+    internal DcsState WithJoined() => this with { HasJoined = true };
+
+    /// <summary>Records that the snapshot has no leader key.</summary>
+    internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan leaseExpiry)
+    {
+        if (Loss is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
+        {
+            return this;
+        }
+
+        // The backend may have seen a later leader than this node's HA loop did.
+        var cause =
+            cluster.VanishedLock is { } vanished && vanished.Key.Name == formerLeader
+                ? vanished.Cause
+                : LockEndCause.Unknown;
+        var isEarly =
+            cause == LockEndCause.Expired
+            && formerLeader != self
+            && LeaderActiveAt is { } activeAt
+            && at - activeAt < leaseExpiry - LeaderLoss.ExpiryTolerance;
+        return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
+    }
+
+    internal DcsState WithLeader(ClusterState cluster, Instant at)
+    {
+        var isUnchanged =
+            LastWithLeader is { } before
+            && LeaderActiveAt is not null
+            && before.Leader == cluster.Leader
+            && before.LeaderMember?.KeyVersion == cluster.LeaderMember?.KeyVersion
+            && before.Status.Raw == cluster.Status.Raw;
+        return this with { LastWithLeader = cluster, Loss = null, LeaderActiveAt = isUnchanged ? LeaderActiveAt : at };
+    }
+
+    /// <summary>
+    /// Records whether this node's member key is in the DCS, and the short timing state. Called in every iteration of
+    /// the HA loop, even if the DCS is unavailable.
+    /// </summary>
+    internal DcsState WithObservation(bool isRegistered, ShortTimingState shortTiming, Instant at) =>
+        this with
+        {
+            RegisteredSince = isRegistered ? RegisteredSince ?? at : null,
+            ShortTiming = shortTiming,
+        };
+}

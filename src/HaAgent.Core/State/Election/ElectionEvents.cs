@@ -1,0 +1,12 @@
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Election;
+
+/// <summary>A poll of the other members' WAL positions has started.</summary>
+public sealed record PeerPollStarted(Instant At) : NodeEvent;
+
+/// <summary>One member has responded to the poll of WAL positions, or the request to that member has failed.</summary>
+public sealed record PeerResponded(PeerReading Reading) : NodeEvent;
+
+/// <summary>The poll of WAL positions has ended: every member has responded, or its request has failed.</summary>
+public sealed record PeerPollEnded : NodeEvent;

@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Election;
+
+/// <summary>The results of polling the other members for their status and WAL position.</summary>
+public sealed record PeerPollState
+{
+    /// <summary>The latest reading of each polled member.</summary>
+    public ImmutableDictionary<NodeName, PeerReading> Readings { get; private init; } =
+        ImmutableDictionary<NodeName, PeerReading>.Empty;
+
+    /// <summary>
+    /// The time of the first failed TLS handshake with any member; null if none has failed since a leader was last
+    /// seen. A member whose handshake fails is alive but cannot be queried, so the election waits for that member. The
+    /// wait is limited, and counts from this time.
+    /// </summary>
+    public Instant? TlsFailedSince { get; private init; }
+
+    /// <summary>When the current poll started; null if none is in progress.</summary>
+    public Instant? PollingSince { get; private init; }
+
+    internal PeerPollState WithPollStarted(Instant at) => this with { PollingSince = at };
+
+    internal PeerPollState WithPollEnded() => this with { PollingSince = null };
+
+    internal PeerPollState WithReading(PeerReading reading) =>
+        this with
+        {
+            Readings = Readings.SetItem(reading.Name, reading),
+            TlsFailedSince = TlsFailedSince
+                ?? (
+                    reading.Response is PeerResponse.Unreachable { Failure: PeerFailure.TlsFailed }
+                        ? reading.PolledAt
+                        : null
+                ),
+        };
+
+    /// <summary>Discards all readings, because they are too old for the next decision.</summary>
+    internal PeerPollState WithoutReadings() =>
+        this with
+        {
+            Readings = ImmutableDictionary<NodeName, PeerReading>.Empty,
+        };
+
+    internal PeerPollState WithLeaderSeen() => this with { TlsFailedSince = null };
+}

@@ -1,0 +1,157 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Failsafe;
+
+/// <summary>
+/// The state of <c>failsafe_mode</c> on this node. As leader, the node tracks the members that it must contact during a
+/// DCS outage. As a replica, it tracks its promise not to become leader.
+/// </summary>
+/// <remarks>docs/adr/0022-failsafe-mode.md shows why there can never be two primaries.</remarks>
+public sealed record FailsafeState
+{
+    /// <summary>
+    /// The delay after a failed round of failsafe requests. The delay is short, because a member that did not respond
+    /// may only be restarting its agent, which takes seconds.
+    /// </summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: the API URL of each
+    /// member, including the leader, by name. Null if the content is uncertain.
+    /// </summary>
+    public ImmutableSortedDictionary<string, string>? WrittenMembers { get; private init; }
+
+    /// <summary>When the current round of failsafe requests was sent; null if none is in progress.</summary>
+    public Instant? RequestSentAt { get; private init; }
+
+    /// <summary>The earliest time for the next round of failsafe requests.</summary>
+    public Instant NextRequestAt { get; private init; }
+
+    /// <summary>The last promise that this node gave, which may have expired.</summary>
+    public FailsafePromise? Promise { get; private init; }
+
+    /// <summary>
+    /// Whether this node may be missing from <c>/failsafe</c> while there is no leader key. The last leader may then
+    /// still be primary without a promise from this node, so this node must not become leader. Always false if that
+    /// leader released the lock or cannot be using failsafe mode.
+    /// </summary>
+    public bool IsUnlisted { get; private init; }
+
+    /// <summary>
+    /// The slot positions received through failsafe requests since a leader key was last seen, by slot name.
+    /// </summary>
+    public ImmutableDictionary<string, Lsn> SlotPositions { get; private init; } =
+        ImmutableDictionary<string, Lsn>.Empty;
+
+    private bool IsWritingList { get; init; }
+
+    /// <summary>
+    /// Whether failsafe mode was on at any time under the last leader. A leader without DCS access may not know that
+    /// the mode has been turned off, and so may still use it.
+    /// </summary>
+    private bool LeaderMayUseFailsafe { get; init; }
+
+    private DcsVersion LeaderKeyFirstVersion { get; init; }
+
+    /// <summary>The last <c>/failsafe</c> that was seen. This list still applies if the DCS loses the key.</summary>
+    private ImmutableSortedDictionary<string, string>? LastList { get; init; }
+
+    /// <summary>Whether at least one member did not acknowledge the last failsafe request.</summary>
+    internal bool HasLastRequestFailed => NextRequestAt != default;
+
+    internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
+
+    /// <summary>
+    /// Whether the responses belong to the round in progress. A new write authority cancels that round.
+    /// </summary>
+    internal bool IsWaitingFor(FailsafeResponsesReceived responses) => RequestSentAt == responses.SentAt;
+
+    internal FailsafeState Apply(FailsafeResponsesReceived responses) =>
+        this with
+        {
+            RequestSentAt = null,
+            NextRequestAt = responses.PromisedFor is null ? responses.At + RetryDelay : default,
+        };
+
+    internal FailsafeState Apply(SlotPositionsReceived slots) =>
+        this with
+        {
+            SlotPositions = SlotPositions.SetItems(slots.Positions),
+        };
+
+    internal FailsafeState WithPromise(FailsafePromise promise) => this with { Promise = promise.MergeWith(Promise) };
+
+    internal FailsafeState WithListWriteStarted() => this with { WrittenMembers = null, IsWritingList = true };
+
+    /// <summary>
+    /// Records the end of a write of <c>/failsafe</c>. A write that began under an earlier write authority is ignored,
+    /// because another leader may have overwritten the key in the meantime.
+    /// </summary>
+    internal FailsafeState WithListWritten(ImmutableSortedDictionary<string, string>? members) =>
+        this with
+        {
+            WrittenMembers = IsWritingList ? members : null,
+            IsWritingList = false,
+        };
+
+    /// <summary>
+    /// Discards the state that this node tracks as leader. Called when it gains a new write authority.
+    /// </summary>
+    internal FailsafeState WithNewAuthority() =>
+        this with
+        {
+            WrittenMembers = null,
+            IsWritingList = false,
+            RequestSentAt = null,
+        };
+
+    /// <summary>Updates the state from a DCS snapshot.</summary>
+    /// <param name="isFailsafeOn">Whether this node's settings allow a leader to use failsafe mode.</param>
+    /// <param name="asOf">When the snapshot was last known to be current.</param>
+    /// <param name="wasLockReleased">
+    /// Whether the last leader released the lock itself, and so no longer accepts writes.
+    /// </param>
+    internal FailsafeState WithSnapshot(
+        ClusterState cluster,
+        NodeName self,
+        bool isFailsafeOn,
+        Instant asOf,
+        bool wasLockReleased
+    )
+    {
+        var list = cluster.Failsafe ?? LastList;
+        if (cluster.Leader is { FirstVersion: var firstVersion })
+        {
+            return this with
+            {
+                LeaderKeyFirstVersion = firstVersion,
+                LastList = list,
+                SlotPositions = SlotPositions.Clear(),
+                LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyFirstVersion == firstVersion),
+                IsUnlisted = false,
+                Promise =
+                    Promise is { HasSeenLeaderKey: false } promise && asOf > promise.GivenAt
+                        ? promise with
+                        {
+                            HasSeenLeaderKey = true,
+                        }
+                        : Promise,
+            };
+        }
+
+        // If the list is unreadable, assume that it omits this node.
+        var mayBeLeftOut =
+            cluster.IsUnreadable(DcsRecord.Failsafe) || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
+        return this with
+        {
+            LastList = list,
+            IsUnlisted = !wasLockReleased && (isFailsafeOn || LeaderMayUseFailsafe) && mayBeLeftOut,
+
+            // A leader that releases the lock has stopped accepting writes and no longer relies on any promise.
+            Promise = wasLockReleased && Promise is { HasSeenLeaderKey: true } ? null : Promise,
+        };
+    }
+}

@@ -1,0 +1,131 @@
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Repair;
+
+/// <summary>
+/// Detects whether the local data directory has less WAL than this node once had, for example after a restore from a
+/// backup.
+/// </summary>
+/// <remarks>See docs/adr/0027-write-gate.md.</remarks>
+public sealed record DataEvidence
+{
+    /// <summary>
+    /// The record in which the node persists what it knows about its data. The record is empty until the agent has seen
+    /// a data directory and the DCS.
+    /// </summary>
+    public NodeRecord Record { get; private init; } = new();
+
+    /// <summary>
+    /// Where the local WAL ends, if it ends before <see cref="NodeRecord.HighestPosition"/>; otherwise null.
+    /// </summary>
+    public WalPosition? WalEndIfBehind { get; private init; }
+
+    /// <summary>
+    /// When <see cref="NodeRecord.HighestPosition"/> last advanced. A probe that began before that time cannot prove
+    /// that WAL is missing: of two concurrent probes, the one that began later may have run first.
+    /// </summary>
+    private Instant ReachedAdvancedAt { get; init; }
+
+    /// <summary>
+    /// Where the WAL of verified data ended after a clean shutdown; null once a server or a job has run again. It is
+    /// not saved, because a saved value could be restored together with an older copy of the data.
+    /// </summary>
+    private WalPosition? VerifiedEnd { get; init; }
+
+    internal static DataEvidence From(NodeRecord record) => new() { Record = record };
+
+    internal DataEvidence WithRecord(NodeRecord record) => this with { Record = record };
+
+    /// <summary>
+    /// Records which copy of the data is in the data directory. If the copy differs from the recorded one, for example
+    /// because a backup was restored, the data is marked as unverified.
+    /// </summary>
+    internal DataEvidence WithCopyId(string copyId)
+    {
+        if (copyId.Length == 0 || copyId == Record.CopyId)
+        {
+            return this;
+        }
+
+        // If the old data was newer than the leader's, replacing it was the operator's decision. The new data is then
+        // not required to reach the recorded position.
+        var kept = Record.HasNewerHistory
+            ? WithRecord(Record with { ClusterTimeline = default }).WithoutPosition()
+            : this;
+        return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
+    }
+
+    /// <summary>Records a position up to which the leader or the local server reports flushed WAL.</summary>
+    internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
+    {
+        var reached = WalPosition.Max(Record.HighestPosition, flushed);
+        return reached == Record.HighestPosition
+            ? this
+            : WithRecord(Record with { HighestPosition = reached }) with
+            {
+                ReachedAdvancedAt = at,
+            };
+    }
+
+    /// <summary>
+    /// Compares the end of the local WAL with the recorded position. Either advances the recorded position or notes
+    /// that WAL is missing.
+    /// </summary>
+    /// <param name="measuredAt">
+    /// When <paramref name="end"/> was read; null if the server might have WAL beyond <paramref name="end"/>.
+    /// </param>
+    /// <param name="durable">
+    /// The LSN up to which the local WAL is certain to survive a power loss; can be unknown.
+    /// </param>
+    /// <param name="now">The current time.</param>
+    internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable, Instant now)
+    {
+        if (!end.Lsn.IsKnown || !end.Timeline.IsKnown)
+        {
+            return this;
+        }
+
+        // The data is not behind if it reaches the recorded LSN or is on a newer timeline. A later leader has started
+        // that timeline, which supersedes any WAL that is missing from the old one.
+        if (end.Timeline > Record.HighestPosition.Timeline || end.Lsn >= Record.HighestPosition.Lsn)
+        {
+            var advanced = durable.IsKnownRecordEnd ? WithReportedPosition(end with { Lsn = durable }, now) : this;
+            return advanced with { WalEndIfBehind = null };
+        }
+
+        var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
+        return isProven ? WithRecord(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
+    }
+
+    /// <summary>
+    /// Records the end of the WAL of a server that was shut down cleanly. A copy that ends at the same position as the
+    /// verified data that it replaces is verified too.
+    /// </summary>
+    internal DataEvidence WithCleanShutdown(WalPosition end)
+    {
+        if (!end.Lsn.IsKnown || WalEndIfBehind is not null || (Record.IsUnverified && end != VerifiedEnd))
+        {
+            return this;
+        }
+
+        return this with
+        {
+            Record = Record with { IsUnverified = false },
+            VerifiedEnd = end,
+        };
+    }
+
+    internal DataEvidence WithoutCleanShutdown() => this with { VerifiedEnd = null };
+
+    /// <summary>
+    /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
+    /// </summary>
+    internal DataEvidence WithoutPosition() =>
+        WithRecord(Record with { HighestPosition = default }) with
+        {
+            WalEndIfBehind = null,
+        };
+
+    internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();
+}

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Requests;
+
+/// <summary>A request from the REST API or a signal. The rules admit or reject it.</summary>
+public abstract record OperatorRequest
+{
+    private OperatorRequest() { }
+
+    /// <summary>Who sent the request, and why.</summary>
+    public RequestOrigin Origin { get; init; } = RequestOrigin.Unknown;
+
+    /// <summary>
+    /// <c>POST /switchover</c>, or <c>POST /failover</c> that names a leader. A leader or candidate that the request
+    /// omits is <see cref="NodeName.None"/>.
+    /// </summary>
+    /// <param name="At">The scheduled time, or null for an immediate switchover.</param>
+    /// <param name="AllowSlotLoss">Whether to accept a candidate without copies of the permanent logical slots.</param>
+    public sealed record Switchover(
+        NodeName Leader,
+        NodeName Candidate,
+        DateTimeOffset? At = null,
+        bool AllowSlotLoss = false
+    ) : OperatorRequest;
+
+    /// <summary><c>POST /failover</c> to a candidate.</summary>
+    public sealed record Failover(NodeName Candidate) : OperatorRequest;
+
+    /// <summary><c>POST /restart</c>.</summary>
+    /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
+    public sealed record Restart(RestartFilter Filter, TimeSpan? Timeout) : OperatorRequest;
+
+    /// <summary><c>POST /restart</c> with a schedule.</summary>
+    public sealed record ScheduleRestart(ScheduledRestart Plan) : OperatorRequest;
+
+    /// <summary><c>DELETE /restart</c>: cancel the scheduled restart.</summary>
+    public sealed record CancelRestart : OperatorRequest;
+
+    /// <summary><c>POST /reinitialize</c>.</summary>
+    /// <param name="Force">Whether to cancel a running job if it can be canceled.</param>
+    /// <param name="FromLeader">Whether to take the base backup from the leader only.</param>
+    public sealed record Reinitialize(bool Force, bool FromLeader) : OperatorRequest;
+
+    /// <summary>
+    /// <c>POST /failsafe</c>: a leader without DCS access asks this node not to become leader for the given time.
+    /// </summary>
+    public sealed record Failsafe(NodeName Leader, TimeSpan Duration) : OperatorRequest
+    {
+        /// <summary>The positions of the leader's slots by slot name. Empty if the leader sent none.</summary>
+        public ImmutableDictionary<string, Lsn> Slots { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
+    }
+
+    /// <summary>
+    /// <c>POST /check-promotion</c>: check whether this standby leader has received every commit of the cluster that it
+    /// replicates from.
+    /// </summary>
+    public sealed record CheckPromotion : OperatorRequest;
+
+    /// <summary>SIGHUP or <c>POST /reload</c>: read the local configuration again.</summary>
+    public sealed record Reload : OperatorRequest;
+}

@@ -1,0 +1,147 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.State.Sync;
+
+/// <summary>Selects the synchronous standbys of a primary.</summary>
+internal static class SyncCandidates
+{
+    /// <summary>
+    /// A streaming standby and the LSN that it has confirmed: the write, flush or replay LSN, depending on
+    /// <c>synchronous_commit</c>.
+    /// </summary>
+    private sealed record SyncCandidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
+
+    /// <summary>
+    /// Returns the names of the standbys that should be synchronous, best first. With <c>synchronous_mode: on</c>, at
+    /// most <c>synchronous_node_count</c> names are returned.
+    /// </summary>
+    /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
+    /// <param name="preferred">A member that ranks first if it is healthy.</param>
+    public static ImmutableArray<string> SelectStandbys(
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        SyncSettings settings,
+        NodeName self,
+        Func<string, bool> hasStalled,
+        NodeName preferred = default
+    )
+    {
+        var eligible = ExcludeLaggingStandbys(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
+            .OrderByDescending(candidate => candidate.Member.Name == preferred)
+            .ThenByDescending(candidate => candidate.Member.Tags.SyncPriority)
+            // Prefer the standbys that are already synchronous.
+            .ThenByDescending(candidate => candidate.Sender.SyncState)
+            .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)
+            .OrderBy(candidate => candidate.Member.HasWriteFault)
+            .OrderBy(candidate => candidate.Member.Tags.NoFailover)
+            .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
+            .ToList();
+        var selected =
+            settings.Mode == SyncMode.Quorum
+                ? eligible.Where(
+                    (candidate, index) =>
+                        candidate.Member is { Tags.NoFailover: false, HasWriteFault: false }
+                        || index < settings.NodeCount
+                )
+                : eligible.Take(settings.NodeCount);
+        return [.. selected.Select(candidate => candidate.Member.Name.Value)];
+    }
+
+    /// <summary>Returns whether the member is running and has tags that allow it to be synchronous.</summary>
+    public static bool MayBeSynchronous(Member member) =>
+        member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
+
+    /// <summary>Returns the LSN that each streaming standby has confirmed, by case-insensitive name.</summary>
+    public static ImmutableDictionary<string, Lsn> GetConfirmedLsns(SqlReading.Answered sql) =>
+        sql
+            .WalSenders.Where(sender => sender.CanAcknowledge)
+            .GroupBy(sender => sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
+            .ToImmutableDictionary(
+                group => group.Key,
+                group => GetConfirmedLsn(group.Last(), sql),
+                StringComparer.OrdinalIgnoreCase
+            );
+
+    private static IEnumerable<SyncCandidate> GetEligible(SqlReading.Answered sql, ClusterState cluster, NodeName self)
+    {
+        var streaming = sql.WalSenders.Where(sender => sender.CanAcknowledge).ToList();
+        foreach (var member in cluster.Members)
+        {
+            if (
+                member.Name == self
+                || !MayBeSynchronous(member)
+                || FindSender(streaming, member.Name) is not { } sender
+            )
+            {
+                continue;
+            }
+
+            var confirmed = GetConfirmedLsn(sender, sql);
+            if (!confirmed.IsKnown || WillCascade(streaming, cluster, member, self))
+            {
+                continue;
+            }
+
+            yield return new SyncCandidate(member, sender, confirmed);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the member is about to switch to cascading replication: its <c>replicatefrom</c> chain leads to
+    /// a standby that streams from this server.
+    /// </summary>
+    private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
+    {
+        var seen = new HashSet<NodeName> { member.Name };
+        for (var source = member.Tags.ReplicateFrom; !source.IsNone && source != self && seen.Add(source); )
+        {
+            if (cluster.FindMember(source) is not { IsRunning: true } found)
+            {
+                return false;
+            }
+
+            if (FindSender(streaming, source) is not null)
+            {
+                return true;
+            }
+
+            source = found.Tags.ReplicateFrom;
+        }
+
+        return false;
+    }
+
+    private static IEnumerable<SyncCandidate> ExcludeLaggingStandbys(
+        IEnumerable<SyncCandidate> candidates,
+        ByteCount? maximumLag,
+        Lsn primaryLsn
+    )
+    {
+        var all = candidates.ToList();
+        if (maximumLag is not { } limit || all.Count == 0)
+        {
+            return all;
+        }
+
+        // Measure the lag relative to the most advanced standby. A single standby is compared with the primary instead.
+        var referenceLsn = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
+        return all.Where(candidate => new Lsn(referenceLsn).AheadOf(candidate.ConfirmedLsn) <= limit);
+    }
+
+    private static WalSender? FindSender(List<WalSender> streaming, NodeName name) =>
+        streaming.FindLast(sender =>
+            string.Equals(sender.ApplicationName, name.Value, StringComparison.OrdinalIgnoreCase)
+        );
+
+    private static Lsn GetConfirmedLsn(WalSender sender, SqlReading.Answered sql) =>
+        sql.SynchronousCommit switch
+        {
+            "remote_apply" => sender.Replayed,
+            "remote_write" => sender.Written,
+            _ => sender.Flushed,
+        };
+}

@@ -1,0 +1,63 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
+
+namespace HaAgent.Diagnostics.Events;
+
+/// <summary>Describes a change of the dynamic configuration without revealing secrets.</summary>
+internal static class ConfigDifference
+{
+    private const string PauseKey = "pause";
+    private const int MaxValueLength = 120;
+
+    public static bool IsPaused(JsonObject document) => ValueParsers.ParseBool(document[PauseKey]) == true;
+
+    /// <summary>Returns text such as <c>ttl changed from 30 to 20</c>; null if only <c>pause</c> differs.</summary>
+    public static string? Describe(JsonObject before, JsonObject after)
+    {
+        // Compare the real values, so that the change of a secret is reported too, but show the masked ones.
+        var (oldValues, newValues) = (Flatten(before), Flatten(after));
+        var (oldShown, newShown) = (Flatten(SecretMask.Apply(before)), Flatten(SecretMask.Apply(after)));
+        var changes = oldValues
+            .Keys.Union(newValues.Keys)
+            .Where(path => path != PauseKey && oldValues.GetValueOrDefault(path) != newValues.GetValueOrDefault(path))
+            .Order(StringComparer.Ordinal)
+            .Select(path => Describe(path, Show(oldShown, path), Show(newShown, path)))
+            .ToList();
+        return changes.Count == 0 ? null : string.Join(", ", changes);
+    }
+
+    private static string Describe(string path, string? before, string? after) =>
+        (before, after) switch
+        {
+            (null, _) => $"{path} set to {after}",
+            (_, null) => $"{path} removed (was {before})",
+            _ => $"{path} changed from {before} to {after}",
+        };
+
+    private static string? Show(SortedDictionary<string, string> values, string path) =>
+        values.TryGetValue(path, out var value) ? PrintableText.Excerpt(value, MaxValueLength) : null;
+
+    /// <summary>Returns the JSON of each value by its dotted path, in order. A list counts as one value.</summary>
+    public static SortedDictionary<string, string> Flatten(JsonObject document)
+    {
+        var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        Add(document, prefix: "");
+        return values;
+
+        void Add(JsonObject section, string prefix)
+        {
+            foreach (var (key, value) in section)
+            {
+                if (value is JsonObject inner)
+                {
+                    Add(inner, $"{prefix}{key}.");
+                }
+                else
+                {
+                    values[prefix + key] = JsonText.Compact(value);
+                }
+            }
+        }
+    }
+}

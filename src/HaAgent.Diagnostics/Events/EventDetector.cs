@@ -1,0 +1,244 @@
+using System.Globalization;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Events;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Events;
+
+/// <summary>Derives the entries of the event journal from the views and decisions of the HA loop.</summary>
+/// <remarks>
+/// The detector only observes, and no decision depends on it. It never quotes the output of a command, which may
+/// contain a password.
+/// </remarks>
+internal sealed class EventDetector
+{
+    private readonly IEventSink _sink;
+    private readonly LocalEventWriter _writer;
+    private readonly ServerStopTracker _stops;
+    private readonly SharedEventDetector _shared;
+    private readonly ProblemReporter _dcsProblems;
+    private readonly ProblemReporter _memberProblems;
+    private bool _hasStarted;
+    private JobEnded? _endedJob;
+    private EventInitiator _jobRule = EventInitiator.Agent;
+    private RequestOrigin _scheduledRestartOrigin = RequestOrigin.Unknown;
+    private RequestOrigin _reinitOrigin = RequestOrigin.Unknown;
+    private bool _hasDiscardedData;
+    private List<string> _stalledSyncStandbys = [];
+
+    /// <summary>Why the last handover was aborted or has failed; null if that is unknown.</summary>
+    private string? _handoverAbortDetail;
+
+    public EventDetector(IEventSink sink, string scope)
+    {
+        _sink = sink;
+        _writer = new LocalEventWriter(sink);
+        _stops = new ServerStopTracker(sink, _writer);
+        _shared = new SharedEventDetector(sink, scope, _stops);
+        _dcsProblems = new ProblemReporter(sink, _writer, _ => "the DCS is reachable again");
+        _memberProblems = new ProblemReporter(sink, _writer, problem => $"resolved: {problem}");
+    }
+
+    /// <summary>
+    /// Keeps the result of a job for the next <see cref="Update"/>, which runs behind the fault barrier.
+    /// </summary>
+    public void OnJobEnded(JobEnded ended) => _endedJob = ended;
+
+    /// <summary>Examines one iteration of the HA loop, before its decision is executed.</summary>
+    /// <param name="problem">The value of <see cref="HaAgent.Runtime.Status.NodeStatus.Problem"/>.</param>
+    public void Update(NodeView view, RuleDecision result, string? problem)
+    {
+        if (!_hasStarted)
+        {
+            _hasStarted = true;
+            var state = view.IsRunning() ? "running" : "stopped";
+            var message = $"the agent (version {ProductVersion.Current}) has started, and found PostgreSQL {state}";
+            _writer.Write(view, EventKinds.Agent, message, EventInitiator.Agent);
+        }
+
+        if (_endedJob is { } ended)
+        {
+            _endedJob = null;
+            ReportJob(view, ended);
+        }
+
+        _dcsProblems.Update(view, view.IsDcsUnavailable() ? "the DCS is unreachable from this member" : null);
+        _memberProblems.Update(view, problem);
+        ReportStalledSyncStandbys(view);
+        _stops.Update(view, result);
+        _shared.Update(view, result);
+        ReportDecision(view, result);
+        if (SlotCopies.DescribeAcceptedLoss(view, result.Decision) is { } loss)
+        {
+            var rule = EventInitiator.ForRule(result.RuleId);
+            _writer.WriteFailure(view, EventKinds.Problem, $"with this leader change, {loss}", rule);
+        }
+    }
+
+    private void ReportDecision(NodeView view, RuleDecision result)
+    {
+        switch (result.Decision)
+        {
+            case Decision.StartJob start:
+                _jobRule = EventInitiator.ForRule(result.RuleId);
+                _handoverAbortDetail = DescribeFailedHandover(view, start) ?? _handoverAbortDetail;
+                break;
+            case Decision.AdmitRequest admit:
+                ReportRequest(view, view.Requests.First(request => request.Id == admit.RequestId).Request);
+                break;
+            case Decision.ResolveScheduledRestart { Restart: true }:
+                _stops.ExpectRestart(_scheduledRestartOrigin);
+                break;
+            case Decision.ResolveScheduledRestart or Decision.ClearFailoverRequest:
+                var detail =
+                    result.Decision.Reason.Id == ReasonId.RequestAlreadyAttempted ? _handoverAbortDetail : null;
+                var suffix = detail is null ? "" : $": {detail}";
+                var message = $"a request was dropped: {Render(view, result.Decision)}{suffix}";
+                _writer.WriteFailure(view, EventKinds.Request, message, EventInitiator.ForRule(result.RuleId));
+                break;
+            case Decision.Exit exit when exit.Code != 0 || !exit.StopFirst:
+                var farewell = $"the agent is exiting: {Render(view, exit)}";
+                _writer.Write(view, EventKinds.Agent, farewell, EventInitiator.ForRule(result.RuleId), exit.Code != 0);
+                break;
+        }
+    }
+
+    private static string? DescribeFailedHandover(NodeView view, Decision start) =>
+        (start.Reason.Id, start.Reason.Facts) switch
+        {
+            (ReasonId.HandoverTimedOut, { Node.IsNone: false } facts) =>
+                $"{facts.Node} did not confirm the WAL up to {facts.OtherLsn} in time",
+            (ReasonId.HandoverTimedOut or ReasonId.HandoverStopFailed or ReasonId.HandoverCanceledByPause, _) => Render(
+                view,
+                start
+            ),
+            _ => null,
+        };
+
+    /// <summary>Records one event when a synchronous standby stops confirming WAL.</summary>
+    /// <remarks>The leader replaces that standby too quickly for <see cref="ProblemReporter"/> to record it.</remarks>
+    private void ReportStalledSyncStandbys(NodeView view)
+    {
+        var progress = view.State.Replication;
+        var stalled = progress.ParsedNames.Names.Where(progress.HasStalled).ToList();
+        foreach (var name in stalled.Except(_stalledSyncStandbys))
+        {
+            var seconds = StandbyProgress.StallTimeout.TotalSeconds;
+            var message =
+                $"the synchronous standby {name} has confirmed no WAL for {seconds} s, which can block commits";
+            _writer.Write(view, EventKinds.Problem, message, EventInitiator.Agent, isWarning: true);
+        }
+
+        _stalledSyncStandbys = stalled;
+    }
+
+    private void ReportRequest(NodeView view, OperatorRequest request)
+    {
+        if (request is OperatorRequest.Switchover or OperatorRequest.Failover)
+        {
+            _sink.NoteRequest(RequestSubjects.ForLeaderChange(view.LeaderName()), request.Origin);
+        }
+
+        switch (request)
+        {
+            case OperatorRequest.Restart:
+                _stops.ExpectRestart(request.Origin);
+                break;
+            case OperatorRequest.Reinitialize:
+                _reinitOrigin = request.Origin;
+                Write(EventKinds.Reinit, "the reinitialization has started at an operator's request");
+                break;
+            case OperatorRequest.Switchover { At: { } at }:
+                Write(EventKinds.Request, $"a switchover was scheduled for {IsoTime.Format(at)}");
+                break;
+            case OperatorRequest.ScheduleRestart schedule:
+                _scheduledRestartOrigin = request.Origin;
+                Write(EventKinds.Request, $"a restart was scheduled for {IsoTime.Format(schedule.Plan.At)}");
+                break;
+            case OperatorRequest.CancelRestart:
+                Write(EventKinds.Request, "the scheduled restart was canceled");
+                break;
+            case OperatorRequest.Reload:
+                Write(EventKinds.Request, "a reload of the local configuration was requested");
+                break;
+        }
+
+        void Write(string kind, string message) => _writer.Write(view, kind, message, request.Origin);
+    }
+
+    private void ReportJob(NodeView view, JobEnded ended)
+    {
+        var took = string.Create(CultureInfo.InvariantCulture, $"in {ended.Duration.TotalSeconds:0.0} s");
+        switch (ended.Job, ended.Result)
+        {
+            case (JobSpec.StopForHandover, var result):
+                _handoverAbortDetail = (result as JobResult.Aborted)?.Detail;
+                break;
+            case (JobSpec.Bootstrap, JobResult.Done):
+                _writer.Write(view, EventKinds.Bootstrap, $"a new cluster was bootstrapped {took}", _jobRule);
+                break;
+            case (JobSpec.Rewind rewind, JobResult.Rewound { Outcome: RewindOutcome.Done }):
+                var message = $"the timeline had diverged from {rewind.Leader.Name}, and pg_rewind repaired it {took}";
+                _writer.Write(view, EventKinds.Rewind, message, _jobRule);
+                break;
+            case (JobSpec.Rewind rewind, not JobResult.Rewound { Outcome: RewindOutcome.NotNeeded }):
+                var failure = $"pg_rewind from {rewind.Leader.Name} did not succeed; see the member's log";
+                _writer.WriteFailure(view, EventKinds.Rewind, failure, _jobRule);
+                break;
+            case (
+                JobSpec.Discard { Reason: DiscardReason.DivergedTimelines or DiscardReason.RewindFailed } discard,
+                JobResult.Done
+            ):
+                _hasDiscardedData = true;
+                var cause =
+                    discard.Reason == DiscardReason.RewindFailed ? "pg_rewind failed" : "its timeline had diverged";
+                _writer.Write(
+                    view,
+                    EventKinds.Reinit,
+                    $"the data directory was removed, because {cause}",
+                    _jobRule,
+                    isWarning: true
+                );
+                break;
+            case (JobSpec.Discard { Reason: DiscardReason.Requested }, not JobResult.Done):
+                _writer.WriteFailure(
+                    view,
+                    EventKinds.Reinit,
+                    "the reinitialization failed; see the member's log",
+                    _jobRule
+                );
+                break;
+            case (JobSpec.BaseBackup backup, JobResult.Started):
+                ReportReplica(view, backup, took);
+                break;
+        }
+    }
+
+    private void ReportReplica(NodeView view, JobSpec.BaseBackup backup, string took)
+    {
+        var source = backup.Source is { } upstream ? $" from {upstream.Name}" : "";
+        var message = $"the replica was created{source} {took}";
+        if (backup.IsRequested)
+        {
+            _writer.Write(view, EventKinds.Reinit, message, _reinitOrigin);
+        }
+        else
+        {
+            _writer.Write(view, _hasDiscardedData ? EventKinds.Reinit : EventKinds.Bootstrap, message, _jobRule);
+        }
+
+        _hasDiscardedData = false;
+    }
+
+    private static string Render(NodeView view, Decision decision) =>
+        ReasonText.Render(view.Self, decision.Reason, view.At, isPaused: false);
+}

@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Events;
+
+/// <summary>Describes a leader change: its cause, and the phases of the gap in writes.</summary>
+/// <remarks>docs/events.md defines the phases.</remarks>
+public static class LeaderChangeReport
+{
+    /// <summary>A stop whose time is known to within this duration does not count as an estimate.</summary>
+    private static readonly TimeSpan ExactnessLimit = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Returns the event with the message, the initiator and the phases that the findings support.</summary>
+    public static ClusterEvent Complete(ClusterEvent draft, Takeover takeover, TakeoverFindings findings)
+    {
+        ArgumentNullException.ThrowIfNull(draft);
+        ArgumentNullException.ThrowIfNull(takeover);
+        ArgumentNullException.ThrowIfNull(findings);
+        var isFailure = IsFailure(takeover, findings);
+        var obstacle = findings.Promotion switch
+        {
+            null when takeover.Promotion is not null => "; the promotion did not complete",
+            { AreCommitsBlocked: true } => "; commits still wait for a synchronous standby",
+            _ => "",
+        };
+        var described = draft with
+        {
+            Message = Describe(takeover, findings, isFailure) + obstacle,
+            Warning = isFailure || obstacle.Length > 0,
+            Initiator = takeover.Request is null ? findings.Stop?.Initiator ?? draft.Initiator : draft.Initiator,
+        };
+        if (findings.Promotion is not { } promotion)
+        {
+            return described;
+        }
+
+        described = described with { Time = draft.Time + (promotion.WritableAt - takeover.At) };
+        if (FindStart(takeover, findings) is not var (start, isEstimated))
+        {
+            return described;
+        }
+
+        var phases = Measure(start, GetPhaseEnds(takeover, findings, promotion, start));
+        return described with
+        {
+            Phases = phases,
+            GapMs = phases.Sum(phase => phase.Ms),
+            GapEstimated = isEstimated ? true : null,
+        };
+    }
+
+    private static bool IsFailure(Takeover takeover, TakeoverFindings findings) =>
+        findings.Stop?.IsFailure ?? IsUnplanned(takeover);
+
+    private static bool IsUnplanned(Takeover takeover) =>
+        takeover is { Previous: not null, HasKeptLock: false }
+        && (takeover.Loss?.Cause == LockEndCause.Expired || takeover.Request is not { IsSwitchover: true });
+
+    private static string Describe(Takeover takeover, TakeoverFindings findings, bool isFailure)
+    {
+        var (leader, request) = (takeover.Leader, takeover.Request);
+        if (takeover.Previous is not { } previous)
+        {
+            return request is null
+                ? $"{leader} became the leader of a cluster that had no leader"
+                : $"{request.Action} to {leader} at an operator's request; the cluster had no leader";
+        }
+
+        if (takeover.HasKeptLock && findings.Stop is null)
+        {
+            return $"{leader} was promoted while it already held the leader lock";
+        }
+
+        var cause = findings.Stop?.Cause ?? InferCause(previous, takeover, findings);
+        return (request, isFailure) switch
+        {
+            _ when previous.Name == leader => $"{leader} is the leader again after an interruption: {cause}",
+            (null, true) => $"failover from {previous.Name} to {leader}: {cause}",
+            (null, false) => $"handover from {previous.Name} to {leader}: {cause}",
+            (_, true) => $"{request.Action} from {previous.Name} to {leader} at an operator's request: {cause}",
+            (_, false) => $"{request.Action} from {previous.Name} to {leader} at an operator's request",
+        };
+    }
+
+    /// <summary>Derives the cause from outside, for a previous leader that has not given its own account.</summary>
+    private static string InferCause(Member previous, Takeover takeover, TakeoverFindings findings)
+    {
+        var name = previous.Name;
+        var advice = previous.RunsHaAgent ? "" : " (it runs Patroni; see its log)";
+        var loss = takeover.Loss?.Cause switch
+        {
+            LockEndCause.Expired => $"the lease of {name} expired",
+            LockEndCause.Released => $"{name} released the leader lock",
+            _ => $"{name} lost the leader lock",
+        };
+        // A lease expires long after the loss of a host, so WAL from shortly before shows that the host was alive.
+        var keptSendingWal = findings.LastWalAt > takeover.Loss?.At - (takeover.LeaseExpiry / 2);
+        return findings.Failure switch
+        {
+            _ when takeover.Loss?.Cause == LockEndCause.Released => loss + advice,
+            PeerFailure.Refused when keptSendingWal => $"{loss}, because its agent died while PostgreSQL kept running",
+            PeerFailure.Refused => $"{loss}, because its agent is not running: the host was lost or the agent died",
+            PeerFailure.TimedOut when keptSendingWal =>
+                $"{loss}, because its agent hangs or is unreachable, while PostgreSQL kept running",
+            PeerFailure.TimedOut => $"{loss}, and it is unreachable: the host was lost or cut off, or the agent hangs",
+            _ => loss + advice,
+        };
+    }
+
+    /// <summary>Returns when the previous leader stopped accepting writes; null if nothing indicates it.</summary>
+    private static (Instant At, bool IsEstimated)? FindStart(Takeover takeover, TakeoverFindings findings)
+    {
+        var lastWal = findings.LastWalAt;
+        if (findings.Stop is { StoppedAt: { } stoppedAt } stop)
+        {
+            // Clients can still commit for a moment after a shutdown has been requested.
+            var earliest = stop.NotBefore ?? stoppedAt;
+            var commit = KeepIfBetween(findings.LastCommitAt, earliest, takeover.At);
+            var wal = stop.IsFailure ? KeepIfBetween(lastWal, earliest, stop.DetectedAt) : null;
+            var isEstimated = stop.IsFailure && stop.DetectedAt - earliest > ExactnessLimit;
+            return (new[] { commit, wal }.Max() ?? stoppedAt, isEstimated);
+        }
+
+        if (takeover.Loss is not { } loss)
+        {
+            return null;
+        }
+
+        // Older WAL only shows that the cluster was idle. The limit exceeds one lease, because an election in the DCS
+        // extends all leases.
+        if (lastWal is { } arrival && arrival >= loss.At - (takeover.LeaseExpiry * 3))
+        {
+            return (arrival, true);
+        }
+
+        return (loss.Cause == LockEndCause.Released ? loss.At : loss.At - takeover.LeaseExpiry, true);
+    }
+
+    private static Instant? KeepIfBetween(Instant? at, Instant earliest, Instant latest) =>
+        at >= earliest && at <= latest ? at : null;
+
+    private static IEnumerable<(string Name, Instant EndsAt)> GetPhaseEnds(
+        Takeover takeover,
+        TakeoverFindings findings,
+        PromotionTimes promotion,
+        Instant start
+    )
+    {
+        var lockFreeAt = takeover.Loss?.At ?? takeover.At;
+        var detectedAt = IsFailure(takeover, findings) ? findings.Stop?.DetectedAt ?? lockFreeAt : start;
+        yield return ("detection", Instant.Min(detectedAt, takeover.At));
+        yield return ("fence", Instant.Min(findings.Stop?.FencedAt ?? lockFreeAt, takeover.At));
+        yield return ("lock", takeover.At);
+        yield return ("promotion", promotion.WritableAt);
+        if (promotion.SynchronousAt is { } synchronousAt)
+        {
+            yield return ("sync", synchronousAt);
+        }
+
+        yield return ("routing", findings.RoutedAt ?? promotion.WritableAt);
+    }
+
+    /// <summary>
+    /// Rounds the ends of the phases instead of their durations, so that rounding errors do not add up.
+    /// </summary>
+    private static ImmutableArray<EventPhase> Measure(Instant start, IEnumerable<(string Name, Instant EndsAt)> ends)
+    {
+        var phases = ImmutableArray.CreateBuilder<EventPhase>();
+        var elapsed = 0L;
+        foreach (var (name, endsAt) in ends)
+        {
+            var duration = Math.Max(0, (long)Math.Round((endsAt - start).TotalMilliseconds) - elapsed);
+            phases.Add(new EventPhase(name, duration));
+            elapsed += duration;
+        }
+
+        return phases.ToImmutable();
+    }
+}

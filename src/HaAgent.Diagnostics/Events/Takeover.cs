@@ -1,0 +1,74 @@
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Events;
+
+/// <summary>What a member knows about a leader change when it first sees the new leader key.</summary>
+/// <param name="Previous">The last leader; null if this agent has seen none.</param>
+/// <param name="At">When this member saw the new leader key.</param>
+public sealed record Takeover(NodeName Leader, Member? Previous, Instant At)
+{
+    /// <summary>
+    /// Whether this member is promoted under a leader key that it already held. <see cref="At"/> is then the start of
+    /// the promotion.
+    /// </summary>
+    public bool HasKeptLock { get; init; }
+
+    /// <summary>How the previous leader key disappeared; null if this member did not see the lock free.</summary>
+    public LeaderLoss? Loss { get; init; }
+
+    /// <summary>The operator's request in <c>/failover</c> that led to the change; null if there was none.</summary>
+    public FailoverRequest? Request { get; init; }
+
+    /// <summary>How long after its last renewal a lease expires.</summary>
+    public TimeSpan LeaseExpiry { get; init; }
+
+    /// <summary>The end of the WAL that this member has received from the previous leader.</summary>
+    public Lsn Received { get; init; }
+
+    /// <summary>
+    /// The time of the last commit that this member has replayed, by the previous leader's wall clock.
+    /// </summary>
+    public DateTimeOffset? LastCommit { get; init; }
+
+    /// <summary>How this member's own last term as the leader ended; null if it had none.</summary>
+    public ServerStop? OwnStop { get; init; }
+
+    /// <summary>
+    /// Completes when the local server has been promoted, or with null if this member loses the lock first. The
+    /// property is null unless this member is the new leader and needs a promotion.
+    /// </summary>
+    public Task<PromotionTimes?>? Promotion { get; init; }
+}
+
+/// <summary>The end of a promotion.</summary>
+/// <param name="WritableAt">When the server left recovery.</param>
+/// <param name="SynchronousAt">
+/// When commits stopped waiting for a synchronous standby; null if they never waited.
+/// </param>
+/// <param name="AreCommitsBlocked">Whether no standby has appeared within one <c>ttl</c>.</param>
+public sealed record PromotionTimes(Instant WritableAt, Instant? SynchronousAt = null, bool AreCommitsBlocked = false);
+
+/// <summary>What the reporting member has found out about a leader change after the fact.</summary>
+public sealed record TakeoverFindings
+{
+    /// <summary>The previous leader's own account; null if it gave none.</summary>
+    public ServerStop? Stop { get; init; }
+
+    /// <summary>Why the previous leader's agent did not respond; null if it responded or was not asked.</summary>
+    public PeerFailure? Failure { get; init; }
+
+    /// <summary>When the last WAL of the previous leader arrived on this member; null if unknown.</summary>
+    public Instant? LastWalAt { get; init; }
+
+    /// <summary><see cref="Takeover.LastCommit"/> on this member's clock; null if it cannot be converted.</summary>
+    public Instant? LastCommitAt { get; init; }
+
+    /// <summary>The end of the promotion; null if this member was not promoted.</summary>
+    public PromotionTimes? Promotion { get; init; }
+
+    /// <summary>When this member's last routing step finished; null if there was none.</summary>
+    public Instant? RoutedAt { get; init; }
+}

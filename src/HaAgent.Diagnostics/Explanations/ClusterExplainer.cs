@@ -1,0 +1,200 @@
+using System.Collections.Immutable;
+using HaAgent.Core;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>Explains what a cluster is doing and would do if its leader failed. The functions are pure.</summary>
+public static class ClusterExplainer
+{
+    public static ClusterExplanation Explain(ClusterSurvey survey)
+    {
+        ArgumentNullException.ThrowIfNull(survey);
+        var forecasts = ElectionForecast.AfterLeaderLoss(survey);
+        var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
+        var leader = survey.Cluster.LeaderName;
+        var outcome = successors.IsEmpty
+            ? DescribeNoSuccessor(forecasts)
+            : $"{DescribeSuccessors(survey, successors)}. {DescribeLoss(survey, successors)}";
+        var (summary, premise) = DescribeLeader(survey);
+        return new ClusterExplanation
+        {
+            Summary = summary,
+            Forecast = $"{premise}, {outcome}",
+            Findings = [.. ClusterFindings.Find(survey)],
+            Leader = leader.IsNone ? null : leader.Value,
+            Successors = [.. successors.Select(successor => successor.Name.Value)],
+            BytesAtRisk = GetBytesAtRisk(survey, successors),
+            AreCommitsProtected = !successors.IsEmpty && successors.All(successor => successor.HasAllCommits),
+            Members =
+            [
+                .. survey.Names.Select(name =>
+                    ExplainMember(survey, name, forecasts.FirstOrDefault(forecast => forecast.Name == name))
+                ),
+            ],
+        };
+    }
+
+    /// <summary>Returns the intended candidates that cannot be promoted, each with the first cause.</summary>
+    public static IEnumerable<(NodeName Name, FailedCondition Cause)> FindFaultyCandidates(ClusterSurvey survey)
+    {
+        ArgumentNullException.ThrowIfNull(survey);
+        return from forecast in ElectionForecast.AfterLeaderLoss(survey)
+            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(ConditionText.IsNoFailoverTag)
+            select (forecast.Name, forecast.Faults[0]);
+    }
+
+    /// <summary>Explains what the members report while the DCS cannot be read. No election is predicted.</summary>
+    /// <param name="error">Why the DCS cannot be read, as a sentence.</param>
+    /// <param name="reports">The reports of the members whose addresses are known; may be empty.</param>
+    public static ClusterExplanation ExplainWithoutDcs(string error, IReadOnlyList<MemberReport> reports)
+    {
+        ArgumentNullException.ThrowIfNull(reports);
+        return new ClusterExplanation
+        {
+            Summary = SummarizeWithoutDcs(reports),
+            Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
+            Findings = [error, .. reports.Select(ClusterFindings.FindFault).OfType<string>()],
+            Members = [.. reports.Select(report => ExplainReport(report, MemberVerdict.Unknown))],
+        };
+    }
+
+    /// <summary>Returns whether the members' responses show that neither a primary nor a standby leader runs.</summary>
+    /// <param name="members">The role and the state of each known member; null if it did not respond.</param>
+    /// <remarks>A single response shows nothing, because that agent may never have seen the other members.</remarks>
+    public static bool ShowsNoPrimary(ImmutableArray<(string? Role, string? State)> members) =>
+        members.Length > 1 && members.All(member => member is ("replica" or "demoted", _) or (_, "stopped"));
+
+    /// <summary>Returns a clause such as <c>b would be promoted</c>.</summary>
+    internal static string DescribeSuccessors(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    {
+        var names = string.Join(" or ", successors.Select(successor => successor.Name));
+        var action = survey.Settings.Standby is null ? "would be promoted" : "would become the standby leader";
+        return successors.Length == 1
+            ? $"{names} {action}"
+            : $"{names} {action} (they are equal, and the first to acquire the leader lock wins)";
+    }
+
+    /// <summary>Returns a sentence on the WAL that a promotion without a handover would lose.</summary>
+    internal static string DescribeLoss(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    {
+        var atRisk = GetBytesAtRisk(survey, successors);
+        var bytes = ConditionText.FormatBytes(atRisk ?? 0);
+        if (survey.Settings.Standby is not null)
+        {
+            return atRisk is null
+                ? "It would receive any WAL that it lacks from the remote primary."
+                : $"It lacks {bytes} of WAL, which it would receive from the remote primary.";
+        }
+
+        var amount = atRisk switch
+        {
+            null => "An unknown amount",
+            _ when survey.LeaderPosition.IsKnown => bytes,
+            _ => $"At least {bytes}",
+        };
+        return successors.All(successor => successor.HasAllCommits)
+            ? $"{amount} of WAL would be lost; acknowledged commits are protected."
+            : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
+    }
+
+    /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
+    private static long? GetBytesAtRisk(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    {
+        var bytes = successors.Max(successor => survey.GetLag(successor.Name));
+        return survey.LeaderPosition.IsKnown || bytes > 0 ? bytes : null;
+    }
+
+    private static string SummarizeWithoutDcs(IReadOnlyList<MemberReport> reports)
+    {
+        if (ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))]))
+        {
+            return "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes.";
+        }
+
+        var primaries = reports
+            .Where(report => report is { State: "running", Answer.InRecovery: false })
+            .Select(report => $" {report.Name} runs as primary.");
+        return $"The DCS is unavailable, so the leader is unknown.{string.Concat(primaries)}";
+    }
+
+    private static (string Summary, string Premise) DescribeLeader(ClusterSurvey survey) =>
+        survey.Cluster.LeaderName switch
+        {
+            { IsNone: true } => ("The cluster has no leader.", "In an election now"),
+            var leader when survey.GetReport(leader).Error is not null => (
+                $"{leader} holds the leader lock, but does not respond.",
+                $"When the lease of {leader} expires"
+            ),
+            var leader => ($"{leader} is the {DescribeLeadership(survey)}.", $"If {leader} failed now"),
+        };
+
+    private static string DescribeNoSuccessor(ImmutableArray<CandidateForecast> forecasts)
+    {
+        if (forecasts.IsEmpty)
+        {
+            return "no member would be promoted, because there is no other member.";
+        }
+
+        var causes = forecasts.Select(forecast =>
+            $"{forecast.Name}: {forecast.FailedConditions[0].Condition}: {forecast.FailedConditions[0].Actual}"
+        );
+        var subject = forecasts.Any(forecast => forecast.Verdict == MemberVerdict.Unknown)
+            ? "no member that responded"
+            : "no member";
+        return $"{subject} would be promoted ({string.Join("; ", causes)}).";
+    }
+
+    private static string DescribeLeadership(ClusterSurvey survey) =>
+        (survey.Settings.Standby, survey.Settings.Sync.Mode) switch
+        {
+            (not null, _) => "standby leader",
+            (_, SyncMode.Off) => "leader, with asynchronous replication",
+            _ when survey.GetReport(survey.Cluster.LeaderName).Knowledge is { CommitsLocally: true } =>
+                "leader, but synchronous_commit is local or off, so commits do not wait for a standby",
+            (_, SyncMode.Quorum) => "leader, with quorum commit",
+            _ => "leader, with synchronous replication",
+        };
+
+    /// <param name="forecast">Null for the leader.</param>
+    private static MemberExplanation ExplainMember(ClusterSurvey survey, NodeName name, CandidateForecast? forecast)
+    {
+        var member = survey.Cluster.FindMember(name);
+        var explanation = ExplainReport(survey.GetReport(name), forecast?.Verdict ?? MemberVerdict.Leader);
+        return explanation with
+        {
+            Role = explanation.Role ?? member?.RoleText,
+            LagBytes = forecast is null ? null : survey.GetLag(name),
+            FailedConditions = forecast?.FailedConditions ?? [],
+        };
+    }
+
+    private static MemberExplanation ExplainReport(MemberReport report, MemberVerdict verdict) =>
+        new()
+        {
+            Name = report.Name.Value,
+            Verdict = verdict,
+            Role = report.Role,
+            State = report.Answer is { IsStreaming: true } && report.State == "running" ? "streaming" : report.State,
+            Timeline = report.Answer is { Timeline: { IsKnown: true } timeline } ? timeline.Value : null,
+            Lsn = report.Answer is { Position: { IsKnown: true } position } ? position.ToString() : null,
+            Rule = report.Rule,
+            RuleDescription = Decider
+                .RuleSets.SelectMany(ruleSet => ruleSet.Rules)
+                .FirstOrDefault(rule => rule.Id == report.Rule)
+                ?.Description,
+            Reason = report.Reason,
+            Missing = DescribeMissing(report),
+        };
+
+    private static string? DescribeMissing(MemberReport report) =>
+        report switch
+        {
+            { Error: { } error } => $"It does not respond: {error.TrimEnd('.')}.",
+            { IsPatroni: true } => "It runs Patroni, which reports no rule. HaAgent's rules are applied to its status.",
+            { Knowledge: null } =>
+                "Its agent is starting or is an older version, so the checks of its data directory are not shown.",
+            _ => null,
+        };
+}

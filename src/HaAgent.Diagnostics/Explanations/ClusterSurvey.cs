@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>A DCS snapshot, the settings in it, and the reports of its members.</summary>
+public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, ImmutableArray<MemberReport> Reports)
+{
+    /// <summary>How long the other members' requests wait for the leader's response.</summary>
+    private static readonly TimeSpan LeaderHeadStart = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Collects the members' reports.</summary>
+    /// <param name="fetch">Requests one member's report. It must have a timeout and return errors as reports.</param>
+    /// <remarks>
+    /// The leader is asked first. A standby that keeps up then reports at least the leader's position, so the order of
+    /// the requests does not decide which standby appears to be ahead while the cluster takes writes.
+    /// </remarks>
+    public static async Task<ClusterSurvey> CollectAsync(
+        ClusterState cluster,
+        HaSettings settings,
+        Func<Member, Task<MemberReport>> fetch,
+        TimeProvider clock
+    )
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentNullException.ThrowIfNull(fetch);
+        List<Task<MemberReport>> requests = [];
+        if (cluster.LeaderMember is { } leader)
+        {
+            requests.Add(fetch(leader));
+            await Task.WhenAny(requests[0], Task.Delay(LeaderHeadStart, clock));
+        }
+
+        requests.AddRange(cluster.Members.Where(member => member.Name != cluster.LeaderName).Select(fetch));
+        return new ClusterSurvey(cluster, settings, [.. await Task.WhenAll(requests)]);
+    }
+
+    /// <summary>Returns whether the leader reports the standby as stalled, and the standby is still behind.</summary>
+    public bool HasStalled(NodeName standby) =>
+        GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys?.Contains(standby.Value) == true
+        && GetPosition(standby) < LeaderPosition;
+
+    /// <summary>The names of the leader and of all members with a key, the leader first.</summary>
+    internal IEnumerable<NodeName> Names =>
+        Cluster
+            .Members.Select(member => member.Name)
+            .Prepend(Cluster.LeaderName)
+            .Where(name => !name.IsNone)
+            .Distinct();
+
+    internal IEnumerable<NodeName> Followers => Names.Where(name => name != Cluster.LeaderName);
+
+    /// <summary>The leader's current position; unknown if there is no leader or it reports none.</summary>
+    internal Lsn LeaderPosition => GetPosition(Cluster.LeaderName);
+
+    /// <summary>The end of the cluster's WAL: the leader's position, or else the highest known position.</summary>
+    internal Lsn WalEnd =>
+        LeaderPosition.IsKnown ? LeaderPosition : Names.Select(GetPosition).Append(Cluster.Status.Optime).Max();
+
+    internal MemberReport GetReport(NodeName name) =>
+        Reports.FirstOrDefault(report => report.Name == name) ?? MemberReport.Unreachable(name, "it was not polled");
+
+    /// <summary>Returns the bytes up to <see cref="WalEnd"/> that a member may lack; null without a position.</summary>
+    internal long? GetLag(NodeName name)
+    {
+        if (GetPosition(name) is not { IsKnown: true } position)
+        {
+            return null;
+        }
+
+        // The member was polled after the leader, so the difference alone would hide the WAL that is in transit.
+        var unconfirmed = GetReport(Cluster.LeaderName).Knowledge?.UnconfirmedBytes.GetValueOrDefault(name.Value) ?? 0;
+        return Math.Max(Math.Max(0, unconfirmed), WalEnd.AheadOf(position).Value);
+    }
+
+    /// <summary>
+    /// Returns why the leader's WAL does not reach a standby by streaming replication, as a clause; null if it does.
+    /// The fault may be that of any member in the standby's cascade.
+    /// </summary>
+    internal string? FindStreamingFault(NodeName standby)
+    {
+        var visited = new HashSet<NodeName>();
+        var name = standby;
+        while (visited.Add(name))
+        {
+            var subject = name == standby ? name.Value : $"{name}, which is upstream of {standby},";
+            if (GetReport(name).Answer is not { } answer)
+            {
+                return $"{subject} reports no replication state";
+            }
+
+            if (!answer.IsStreaming)
+            {
+                return $"{subject} is not streaming";
+            }
+
+            if (answer.IsWalReceiverHung)
+            {
+                return $"{subject} has a hung WAL receiver";
+            }
+
+            if (HasStalled(name))
+            {
+                return $"{subject} is connected, but has stopped receiving WAL";
+            }
+
+            // A member follows the leader unless its replicatefrom tag names another standby.
+            var upstream = answer.Tags.ReplicateFrom;
+            if (upstream == name || !Followers.Contains(upstream))
+            {
+                return null;
+            }
+
+            name = upstream;
+        }
+
+        return $"the replicatefrom tags upstream of {standby} form a cycle";
+    }
+
+    private Lsn GetPosition(NodeName name) => GetReport(name).Answer?.Position ?? Lsn.Unknown;
+}

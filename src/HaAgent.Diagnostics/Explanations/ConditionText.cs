@@ -1,0 +1,206 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Values;
+using static System.FormattableString;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>Describes the result of a check as a condition with its actual value and its limit.</summary>
+/// <remarks>This class decides nothing. It only looks up the values that the rule has compared.</remarks>
+internal static class ConditionText
+{
+    /// <summary>The rule by which the leader checks the candidates of a switchover or manual failover.</summary>
+    private const string TakeoverRule = "P70";
+
+    public static readonly FailedCondition NoResponse = new("R70", "REST API", "no response", "a response");
+    public static readonly FailedCondition NotInRecovery = new("R80", "role", "primary", "a standby");
+    public static readonly FailedCondition DcsUnavailable = new("R25", "DCS", "unreachable", "reachable");
+    public static readonly FailedCondition GuardUnavailable = new("G06", "lease guard", "not running", "running");
+
+    public static FailedCondition NoPosition(MemberReport report) =>
+        new("R50", "WAL position", $"not reported (state: {report.State})", "a running standby");
+
+    public static bool IsNoFailoverTag(FailedCondition failed) => ToParts(failed) == NoFailoverTag;
+
+    public static string FormatBytes(long bytes) =>
+        bytes switch
+        {
+            1 => "1 byte",
+            < 1 << 20 => Invariant($"{bytes} bytes"),
+            _ => Invariant($"{bytes} bytes ({bytes / (double)(1 << 20):0.#} MB)"),
+        };
+
+    /// <summary>Describes the reason for which an election rule waits.</summary>
+    public static FailedCondition Describe(NodeView view, string rule, Reason reason)
+    {
+        var (condition, actual, limit) = DescribeEligibility(view, reason)
+            ?? DescribeData(reason)
+            ?? DescribeRanking(view, reason)
+            ?? ("election", ReasonText.Render(view.Self, reason, view.At, isPaused: false), "no reason to wait");
+        return new FailedCondition(rule, condition, actual, limit);
+    }
+
+    /// <summary>Describes why the leader would not hand over to a member.</summary>
+    /// <param name="view">The leader's view.</param>
+    public static FailedCondition Describe(NodeView view, MemberReport member, TakeoverObstacle obstacle)
+    {
+        var (position, timeline) = (member.Answer?.Position ?? default, member.Answer?.Timeline ?? default);
+        var (condition, actual, limit) = obstacle switch
+        {
+            TakeoverObstacle.NoPosition => ToParts(NoPosition(member)),
+            TakeoverObstacle.NotInRecovery => ToParts(NotInRecovery),
+            TakeoverObstacle.WriteFault => ("write probe", member.Problem ?? "failing", "succeeding"),
+            TakeoverObstacle.NoFailoverTag => NoFailoverTag,
+            TakeoverObstacle.WatchdogFailed => ("watchdog", "unusable", "usable (watchdog.mode: required)"),
+            TakeoverObstacle.OldTimeline => DescribeTimeline(timeline, Candidates.GetRequiredTimeline(view)),
+            _ => DescribeLag(view, position, view.Cluster?.Status.Optime ?? default),
+        };
+        return new FailedCondition(TakeoverRule, condition, actual, limit);
+    }
+
+    /// <summary>Describes a member to which the leader would not switch over, because it is asynchronous.</summary>
+    public static FailedCondition DescribeAsynchronous(NodeView view) =>
+        Describe(view, TakeoverRule, ReasonId.NotSynchronous);
+
+    /// <summary>Describes a member that neither streams from the leader nor is on its timeline.</summary>
+    public static FailedCondition DescribeOtherTimeline(NodeView view, Timeline timeline) =>
+        new(
+            TakeoverRule,
+            "replication",
+            timeline.IsKnown
+                ? $"not streaming from the leader, and on timeline {timeline}"
+                : "not streaming from the leader, and on an unknown timeline",
+            $"streaming from the leader, or on its timeline {view.Timeline()}"
+        );
+
+    private static (string, string, string) NoFailoverTag =>
+        ("nofailover tag", "true", "false, and a failover_priority above 0");
+
+    private static (string, string, string) ToParts(FailedCondition failed) =>
+        (failed.Condition, failed.Actual, failed.Limit);
+
+    private static (string, string, string)? DescribeEligibility(NodeView view, Reason reason) =>
+        (reason.Id, reason.Facts) switch
+        {
+            (ReasonId.PauseReplica, _) => ("maintenance mode", "on", "off (haagentctl resume)"),
+            (ReasonId.NoFailoverTag, _) => NoFailoverTag,
+            (ReasonId.UnsupportedSettings, var facts) => ("unsupported settings", $"{facts.Text}", "none"),
+            (ReasonId.WatchdogUnusable, var facts) => ("watchdog", $"{facts.Text}", "usable (watchdog.mode: required)"),
+            (ReasonId.PromotionKeepsFailing, _) => ("last promotion", "failed or timed out", "a wait of one ttl"),
+            (ReasonId.NotListedInFailsafe, _) => ("/failsafe key", "does not list this member", "listed"),
+            (ReasonId.FailsafePromiseActive, var facts) => (
+                "failsafe promise",
+                $"given to {facts.Node} for another {FormatSeconds(facts.Deadline - view.At)}",
+                "none"
+            ),
+            (ReasonId.Abstaining, _) => ("abstention", "has just lost, released or missed the leader lock", "none"),
+            (ReasonId.PositionUnknown, _) => ("WAL position", "unknown", "known"),
+            (ReasonId.NotSynchronous, _) => (
+                "synchronous standby",
+                $"no (/sync lists {FormatSyncStandbys(view)})",
+                "listed in /sync (synchronous_mode)"
+            ),
+            (ReasonId.LagTooLarge, var facts) => DescribeLag(view, facts.LocalLsn, facts.OtherLsn),
+            (ReasonId.TimelineBehind, var facts) => DescribeTimeline(facts.LocalTimeline, facts.OtherTimeline),
+            (ReasonId.QuorumNotReached, var facts) => (
+                "quorum votes",
+                $"{facts.Text} missing",
+                Invariant($"none missing (quorum {view.Cluster?.Sync.Quorum} among {FormatSyncStandbys(view)})")
+            ),
+            (ReasonId.WaitingForReclaim, var facts) => (
+                "DCS rollback",
+                $"the primary may reclaim the lock for another {FormatSeconds(facts.Remaining)}",
+                "a wait of one ttl"
+            ),
+            (ReasonId.StillReceivingWal, _) => ("previous primary", "still sends WAL", "stopped"),
+            (ReasonId.PeerIsPrimary or ReasonId.PrimaryStillAlive, var facts) => (
+                "other primary",
+                $"{facts.Node} runs as primary",
+                "none"
+            ),
+            _ => null,
+        };
+
+    private static (string, string, string)? DescribeData(Reason reason) =>
+        (reason.Id, reason.Facts) switch
+        {
+            (ReasonId.RewindNeeded, _) => ("timeline", "diverged from the leader's", "rewound or reinitialized"),
+            (ReasonId.DataBehind, var facts) => (
+                "restored or reverted data",
+                $"the WAL ends at {facts.LocalLsn} on timeline {facts.LocalTimeline}",
+                $"at least {facts.OtherLsn} on timeline {facts.OtherTimeline}, which this member had reached"
+            ),
+            (ReasonId.DataUnverified, _) => (
+                "data directory",
+                "may have been replaced since /sync listed this member",
+                "caught up with a primary"
+            ),
+            (ReasonId.NewerTimelineKnown, var facts) => (
+                "timeline",
+                $"{facts.LocalTimeline}",
+                $"at least {facts.OtherTimeline}, which the cluster has reached"
+            ),
+            (ReasonId.PeerHasMoreWal or ReasonId.BehindReleasedLeader, var facts) => DescribePosition(facts),
+            _ => null,
+        };
+
+    private static (string, string, string)? DescribeRanking(NodeView view, Reason reason)
+    {
+        var (facts, rival) = (reason.Facts, reason.Facts.Node);
+        var response = Candidates.GetReading(view, rival)?.Response as PeerResponse.Answered;
+        return reason.Id switch
+        {
+            ReasonId.PeerIsAhead when facts.OtherLsn <= facts.LocalLsn => (
+                "timeline",
+                $"{view.Timeline()}, past its switch point",
+                $"{response?.Timeline}, as on {rival}"
+            ),
+            ReasonId.PeerIsAhead => DescribePosition(facts),
+            ReasonId.PeerHasHigherPriority => (
+                "failover_priority",
+                Invariant($"{view.Settings.Tags.FailoverPriority}"),
+                Invariant($"at least {response?.Tags.FailoverPriority}, as on {rival}, which has the same WAL")
+            ),
+            ReasonId.ReplayPaused => ("WAL replay", "paused", $"running, as on {rival}, which has the same WAL"),
+            ReasonId.PeerIsHealthier => ("write probe", "failing", $"succeeding, as on {rival}"),
+            ReasonId.PeerHasMoreSlots => (
+                "copies of logical slots",
+                SlotCopies.GetRequired(view).GetMissingSlots(view.Self) is { IsEmpty: false } missing
+                    ? $"lacks {string.Join(", ", missing)}"
+                    : "not reported",
+                $"as many as on {rival}"
+            ),
+            ReasonId.PeerHasLessToReplay => (
+                "replay position",
+                $"{view.Sql()?.Replayed}",
+                $"close to {response?.Replayed}, as on {rival}"
+            ),
+            ReasonId.YieldingToRequestedCandidate => ("requested candidate", $"{rival}", "none, or this member"),
+            _ => null,
+        };
+    }
+
+    private static (string, string, string) DescribePosition(Facts facts) =>
+        (
+            "WAL position",
+            $"{facts.LocalLsn}, {FormatBytes(facts.OtherLsn.AheadOf(facts.LocalLsn).Value)} behind {facts.Node}",
+            $"at least {facts.OtherLsn}"
+        );
+
+    private static (string, string, string) DescribeLag(NodeView view, Lsn position, Lsn published) =>
+        (
+            "replication lag",
+            $"{FormatBytes(published.AheadOf(position).Value)} behind the leader's last published position",
+            $"at most {FormatBytes(view.Settings.MaximumLagOnFailover.Value)}, by maximum_lag_on_failover"
+        );
+
+    private static (string, string, string) DescribeTimeline(Timeline actual, Timeline required) =>
+        ("timeline", actual.IsKnown ? $"{actual}" : "unknown", $"at least {required}, by check_timeline");
+
+    private static string FormatSyncStandbys(NodeView view) =>
+        view.Cluster?.Sync.Voters is { IsEmpty: false } voters ? string.Join(", ", voters) : "no standby";
+
+    private static string FormatSeconds(TimeSpan time) => Invariant($"{Math.Max(0, time.TotalSeconds):0} s");
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Server;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>
+/// The inputs of an election that only the member's own agent has. This is the <c>why</c> object of <c>GET /why</c>.
+/// </summary>
+/// <param name="FailedConditions">The failed conditions that do not depend on the other members' positions.</param>
+/// <param name="CommitsLocally">Whether <c>synchronous_commit</c> is <c>local</c> or <c>off</c> by default.</param>
+/// <param name="IsLoopStalled">Whether the HA loop has stopped publishing its status.</param>
+/// <param name="UnconfirmedBytes">
+/// The bytes of this server's WAL whose receipt each connected standby has not confirmed, by member name.
+/// </param>
+/// <param name="Members">The API URL of each member in the last DCS snapshot, however old, by member name.</param>
+/// <param name="Routing">Null if the agent is too old to report it.</param>
+/// <param name="StalledStandbys">
+/// The connected standbys that are behind and confirm no further WAL. Null if the agent is too old to report them.
+/// </param>
+public sealed record LocalKnowledge(
+    ImmutableArray<FailedCondition> FailedConditions,
+    bool CommitsLocally,
+    bool IsLoopStalled,
+    IReadOnlyDictionary<string, long> UnconfirmedBytes,
+    IReadOnlyDictionary<string, string> Members,
+    ClientRouting? Routing = null,
+    IReadOnlyList<string>? StalledStandbys = null
+)
+{
+    /// <summary>The JSON key of this record in the response.</summary>
+    public const string Key = "why";
+
+    /// <summary>The election rules that read the node's own state or the history of its data directory.</summary>
+    private static readonly string[] LocalRules = ["R50", "R52", "R71"];
+
+    /// <summary>The rule that waits for a primary without a lock. It applies only without a leader.</summary>
+    private const string IncomingWalRule = "R72";
+
+    private static readonly TimeSpan MinStallTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>
+    public static LocalKnowledge From(NodeView view, bool isLoopStalled, WalSenderProgress? walSenders = null)
+    {
+        ArgumentNullException.ThrowIfNull(view);
+        var members = (view.State.Dcs.Last?.Members ?? []).Where(member => member.ApiUrl is not null);
+        return new LocalKnowledge(
+            [.. FindFailedConditions(view)],
+            view.State.Server.CommitsLocallyByDefault,
+            isLoopStalled,
+            GetUnconfirmedBytes(view.Sql()),
+            members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
+            new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null),
+            FindStalledStandbys(view.Sql(), walSenders)
+        );
+    }
+
+    /// <summary>Returns whether a manual failover promotes its candidate in spite of the condition.</summary>
+    internal static bool IsOverriddenByFailover(FailedCondition condition) =>
+        condition.Rule is "R52" or IncomingWalRule;
+
+    private static IEnumerable<FailedCondition> FindFailedConditions(NodeView view)
+    {
+        if (view.Cluster is not { } cluster)
+        {
+            return [ConditionText.DcsUnavailable];
+        }
+
+        if (view.HasLeaderKey())
+        {
+            return [];
+        }
+
+        var reasons = view.IsLeaderless()
+            ? ElectionForecast.FindReasons(view, [.. LocalRules, IncomingWalRule])
+            : ElectionForecast
+                .FindReasons(
+                    ElectionForecast.Observe(view, ElectionForecast.WithLeaderLost(cluster), view.At),
+                    LocalRules
+                )
+                // A short abstention ends before the leader's lease could expire.
+                .Where(found => found.Reason.Id != ReasonId.Abstaining);
+
+        // The reader of the response sees for itself whether there is a position, and its information is newer.
+        var conditions = reasons
+            .Where(found => found.Reason.Id != ReasonId.PositionUnknown)
+            .Select(found => ConditionText.Describe(view, found.Rule, found.Reason));
+        return view.Settings.Standby is null && view.HasGuardFailedToStart()
+            ? conditions.Prepend(ConditionText.GuardUnavailable)
+            : conditions;
+    }
+
+    /// <summary>Returns the standbys that had stalled in the last HA cycle, and have not advanced since.</summary>
+    private static List<string> FindStalledStandbys(SqlReading.Answered? sql, WalSenderProgress? lastCycle)
+    {
+        if (sql is null || lastCycle is null)
+        {
+            return [];
+        }
+
+        var current = lastCycle.WithProbe(sql);
+        return
+        [
+            .. from sender in sql.WalSenders
+            group sender by sender.ApplicationName into standby
+            where standby.All(HasStalled)
+            select standby.Key,
+        ];
+
+        bool HasStalled(WalSender sender) =>
+            lastCycle.HasStalledFor(sender, MinStallTime) && current.HasStalledFor(sender, MinStallTime);
+    }
+
+    private static Dictionary<string, long> GetUnconfirmedBytes(SqlReading.Answered? sql) =>
+        (sql?.WalSenders ?? [])
+            .Where(sender => sender.Written.IsKnown)
+            .DistinctBy(sender => sender.ApplicationName)
+            .ToDictionary(
+                sender => sender.ApplicationName,
+                sender => Math.Max(0, sql!.Position.AheadOf(sender.Written).Value) // There are no senders without sql.
+            );
+}
+
+/// <summary>What a member is configured to do for the clients when the leader changes.</summary>
+public sealed record ClientRouting(bool PausesPoolers, bool PushesToHaProxy, bool HasFloatingIp);

@@ -1,0 +1,315 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster;
+
+/// <summary>A consistent snapshot of all DCS keys of this cluster.</summary>
+public sealed record ClusterState
+{
+    public static readonly ClusterState Empty = new();
+
+    /// <summary>
+    /// The value of <c>/initialize</c>: null if the key is absent, empty during a bootstrap, and otherwise the system
+    /// identifier in decimal. The value is not validated; see <see cref="HasValidInitialize"/>.
+    /// </summary>
+    public string? Initialize { get; init; }
+
+    /// <summary>The dynamic configuration; null when the key is absent or does not hold a JSON object.</summary>
+    public ConfigDocument? Config { get; init; }
+
+    /// <summary>The version of <c>/config</c>, even if its value is invalid.</summary>
+    public DcsVersion ConfigVersion { get; init; }
+
+    /// <summary>The version of <c>/initialize</c>.</summary>
+    public DcsVersion InitializeVersion { get; init; }
+
+    /// <summary>The leader key; null if the key is absent or holds an empty name.</summary>
+    public LeaderKey? Leader { get; init; }
+
+    /// <summary>
+    /// The version of the leader key if it is orphaned; otherwise null. No agent writes such a key, and it may never
+    /// expire: it has no lease, no valid name, or the lease of another member than the one that it names.
+    /// </summary>
+    public DcsVersion? OrphanedLeaderVersion { get; init; }
+
+    /// <summary>
+    /// Why the last leader key disappeared. Null while there is a leader, if the backend has not seen one, and in the
+    /// result of a read that bypasses the cache.
+    /// </summary>
+    public VanishedLock? VanishedLock { get; init; }
+
+    /// <summary>All members, sorted by name in ordinal order.</summary>
+    public ImmutableArray<Member> Members { get; init; } = [];
+
+    public FailoverRequest Failover { get; init; } = FailoverRequest.None;
+
+    public SyncState Sync { get; init; } = SyncState.Off;
+
+    /// <summary>The timeline history in <c>/history</c>; null if the key is absent.</summary>
+    public ImmutableArray<HistoryLine>? History { get; init; }
+
+    public ClusterStatus Status { get; init; } = ClusterStatus.Empty;
+
+    /// <summary>
+    /// The API URLs in <c>/failsafe</c>, by member name; null if the key is absent or is not a JSON object.
+    /// </summary>
+    public ImmutableSortedDictionary<string, string>? Failsafe { get; init; }
+
+    /// <summary>The version of <c>/failsafe</c>, even if its value is invalid.</summary>
+    public DcsVersion FailsafeVersion { get; init; }
+
+    public TimelineNumbers Timelines { get; init; } = TimelineNumbers.None;
+
+    public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
+
+    /// <summary>The version of <c>/haagent/voluntary_failover</c>; see <see cref="VoluntaryFailover"/>.</summary>
+    public DcsVersion VoluntaryFailoverVersion { get; init; }
+
+    /// <summary>The connection poolers that a leader has paused; null if the key is absent or unreadable.</summary>
+    public PoolerPause? PoolerPause { get; init; }
+
+    /// <summary>The version of <c>/haagent/pooler_pause</c>, even if its value is invalid.</summary>
+    public DcsVersion PoolerPauseVersion { get; init; }
+
+    /// <summary>
+    /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.
+    /// </summary>
+    public ImmutableArray<UnreadableRecord> Unreadable { get; init; } = [];
+
+    /// <summary>
+    /// The high-water mark of this snapshot. A decrease reveals a DCS rollback, such as a restore from a backup.
+    /// </summary>
+    public DcsMark Mark { get; init; }
+
+    /// <summary>
+    /// A number that changes when the DCS client detects that the DCS was restored or replaced, for example because
+    /// etcd's Raft term decreased. Values are comparable only within one process.
+    /// </summary>
+    public long Epoch { get; init; }
+
+    /// <summary>
+    /// The highest timeline in <c>/haagent/timelines</c>, <c>/history</c> and <c>/status</c>; at least 1. This includes
+    /// a timeline that a member has reserved for a promotion but not yet started.
+    /// </summary>
+    public Timeline HighestTimeline =>
+        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
+
+    public NodeName LeaderName => Leader?.Name ?? NodeName.None;
+
+    public bool IsUnlocked => Leader is null;
+
+    public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
+
+    public Member? FindMember(NodeName name)
+    {
+        foreach (var member in Members)
+        {
+            if (member.Name == name)
+            {
+                return member;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// The member that holds the leader lock; null if there is no leader. If the leader's member key is missing, only
+    /// the member's name is set.
+    /// </summary>
+    public Member? LeaderMember =>
+        Leader is { } leader ? FindMember(leader.Name) ?? new Member { Name = leader.Name } : null;
+
+    /// <summary>Whether <see cref="Initialize"/> holds a system identifier.</summary>
+    public bool HasValidInitialize => IsSystemIdentifier(Initialize);
+
+    /// <summary>Whether the text is a decimal system identifier: at least ten digits and at most 64 bits.</summary>
+    public static bool IsSystemIdentifier(string? text) =>
+        text is { Length: >= 10 and <= 20 }
+        && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0
+        && ulong.TryParse(text, CultureInfo.InvariantCulture, out _);
+
+    /// <summary>
+    /// The timeline of the last leader. The timeline is 1 if <c>/history</c> is empty, and unknown if that key is
+    /// absent or its last line has no valid timeline.
+    /// </summary>
+    /// <remarks>
+    /// A history line names only the parent timeline. The child has the next ID unless that ID was already in use, in
+    /// which case <see cref="Timelines"/> records the actual ID.
+    /// </remarks>
+    public Timeline ClusterTimeline =>
+        History switch
+        {
+            null => Timeline.Unknown,
+            { IsEmpty: true } => new Timeline(1),
+            { } lines when !lines[^1].ParentTimeline.IsKnown => Timeline.Unknown,
+            { } lines when Timelines.DescribesTimelineAfter(lines[^1]) => Timelines.Current,
+            { } lines => new Timeline(lines[^1].ParentTimeline.Value + 1),
+        };
+
+    /// <summary>
+    /// Whether the position reaches the final LSN that a primary published when it stopped, and no later timeline has
+    /// been started or reserved.
+    /// </summary>
+    public bool IsFinalLsnReachedAt(WalPosition position) =>
+        Status is { FinalTimeline.IsKnown: true, Optime.IsKnown: true }
+        && position.Timeline == Status.FinalTimeline
+        && position.Timeline >= HighestTimeline
+        && position.Lsn >= Status.Optime;
+
+    /// <summary>Returns the names of the slots of the members, including those that have recently left.</summary>
+    public IEnumerable<string> GetMemberSlotNames() =>
+        Members.Select(member => member.Name.ToSlotName()).Concat(Status.RetainSlots);
+
+    /// <summary>Whether <c>/history</c> records the switch point at which the timeline ended.</summary>
+    public bool HasSwitchPointFor(Timeline timeline) =>
+        History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
+
+    /// <summary>
+    /// Whether <c>/history</c> shows that the position is not part of the cluster's history: the position is past the
+    /// switch point of its timeline, or the cluster skipped that timeline.
+    /// </summary>
+    /// <remarks>
+    /// The result is false if the history, the timeline or the position is unknown. Callers then compare only LSNs, as
+    /// Patroni does.
+    /// </remarks>
+    public bool IsOnAbandonedBranch(Timeline timeline, Lsn position) =>
+        timeline.IsKnown
+        && position.IsKnown
+        && History is { } lines
+        && (
+            lines.Any(line => line.ParentTimeline == timeline && position > line.SwitchPoint)
+            || WasSkipped(timeline, lines)
+        );
+
+    /// <summary>
+    /// Whether the cluster's history skips the timeline ID. Such an ID was used by a server whose WAL the cluster did
+    /// not adopt.
+    /// </summary>
+    private bool WasSkipped(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
+        !lines.IsEmpty
+        && timeline > lines[0].ParentTimeline
+        && timeline < ClusterTimeline
+        && !lines.Any(line => line.ParentTimeline == timeline);
+}
+
+/// <summary>The leader key in the DCS.</summary>
+/// <param name="LeaseId">
+/// The lease that the key is attached to; none if, for example, the key was written by hand.
+/// </param>
+/// <param name="FirstVersion">
+/// The version with which the key was created. It changes only if the key is deleted and created again.
+/// </param>
+public sealed record LeaderKey(NodeName Name, DcsVersion Version, LeaseId LeaseId, DcsVersion FirstVersion);
+
+/// <summary>The dynamic configuration exactly as stored.</summary>
+public sealed record ConfigDocument(string Json, DcsVersion Version)
+{
+    /// <summary>Whether the document is an empty JSON object.</summary>
+    public bool IsEmpty => Json.All(c => c is '{' or '}' || char.IsWhiteSpace(c));
+
+    /// <summary>
+    /// Returns whether the DCS has lost the settings: the document is empty, but settings are in effect.
+    /// </summary>
+    /// <param name="current">The settings in effect.</param>
+    /// <remarks>
+    /// The <c>pause</c> setting does not count, because resuming a cluster removes that setting and may leave the
+    /// document empty.
+    /// </remarks>
+    public bool HasLostSettings(HaSettings current)
+    {
+        ArgumentNullException.ThrowIfNull(current);
+        return IsEmpty && current.HasSettingsBesidesPause;
+    }
+}
+
+/// <summary>
+/// The <c>/failover</c> key: a request for a switchover (if it names a leader) or for a manual failover (if it names
+/// only a candidate).
+/// </summary>
+public sealed record FailoverRequest(
+    NodeName Leader,
+    NodeName Candidate,
+    DateTimeOffset? ScheduledAt,
+    DcsVersion Version
+)
+{
+    public static readonly FailoverRequest None = new(NodeName.None, NodeName.None, null, DcsVersion.Absent);
+
+    /// <summary>
+    /// Whether the operator accepts a candidate that lacks copies of the logical replication slots
+    /// (<c>allow_slot_loss</c>).
+    /// </summary>
+    public bool AllowSlotLoss { get; init; }
+
+    public bool IsPresent => !Leader.IsNone || !Candidate.IsNone;
+    public bool IsSwitchover => !Leader.IsNone;
+    public bool IsScheduled => ScheduledAt is not null;
+
+    /// <summary>The name of the operation in logs and tools.</summary>
+    public string Action => IsSwitchover ? "switchover" : "manual failover";
+}
+
+/// <summary>
+/// The <c>/sync</c> key, which lists the synchronous standbys. The key is inactive if it is absent or names no leader.
+/// </summary>
+/// <param name="Quorum">
+/// How many other listed members a candidate must compare its LSN with; 0 if every listed standby has every commit.
+/// </param>
+/// <param name="Voters">The names of the synchronous standbys.</param>
+public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<string> Voters, DcsVersion Version)
+{
+    public static readonly SyncState Off = new(NodeName.None, 0, [], DcsVersion.Absent);
+
+    public bool IsActive => !Leader.IsNone;
+
+    /// <summary>
+    /// Whether the key is unreadable. An unreadable key counts as active and lists no member. Only listed members are
+    /// eligible, so no member can win an election.
+    /// </summary>
+    public bool IsUnreadable => Leader == NodeName.Unreadable;
+
+    /// <summary>Whether both records have the same leader, quorum and standbys. The versions are ignored.</summary>
+    public bool HasSameContentAs(SyncState other) =>
+        other is not null && Leader == other.Leader && Quorum == other.Quorum && Voters.SequenceEqual(other.Voters);
+}
+
+/// <summary>One line of <c>/history</c>: the switch point at which <see cref="ParentTimeline"/> ended.</summary>
+/// <param name="Timestamp">The time of the switch, as text written by the new leader; null in old records.</param>
+public sealed record HistoryLine(
+    Timeline ParentTimeline,
+    Lsn SwitchPoint,
+    string Reason,
+    string? Timestamp,
+    string? NewLeader
+);
+
+/// <summary>The <c>/status</c> key, in which the leader publishes its WAL position and its slot positions.</summary>
+/// <param name="Optime">The last published LSN of the leader; unknown if none was published.</param>
+public sealed record ClusterStatus(
+    Lsn Optime,
+    ImmutableDictionary<string, Lsn> Slots,
+    ImmutableArray<string> RetainSlots
+)
+{
+    public static readonly ClusterStatus Empty = new(Lsn.Unknown, ImmutableDictionary<string, Lsn>.Empty, []);
+
+    /// <summary>The timeline of the primary that wrote the record; unknown if Patroni wrote it.</summary>
+    public Timeline Timeline { get; init; }
+
+    /// <summary>
+    /// The highest LSN on <see cref="Timeline"/> that each member is known to have flushed, by member name.
+    /// </summary>
+    public ImmutableDictionary<string, Lsn> Flushed { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
+
+    /// <summary>
+    /// The timeline on which the last primary stopped before it released the leader lock. If this timeline is known,
+    /// <see cref="Optime"/> is that primary's final LSN, and no server continues the timeline.
+    /// </summary>
+    public Timeline FinalTimeline { get; init; }
+
+    /// <summary>The stored JSON, which is used to skip redundant writes; null if the key is absent.</summary>
+    public string? Raw { get; init; }
+}

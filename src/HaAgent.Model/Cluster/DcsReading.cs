@@ -1,0 +1,38 @@
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster;
+
+/// <summary>The result of reading the DCS: a snapshot, or the reason why none is available.</summary>
+public abstract record DcsReading
+{
+    private DcsReading() { }
+
+    /// <summary>
+    /// A consistent snapshot, from a linearizable read or from the cache. The cache is filled by such a read and kept
+    /// current by a watch.
+    /// </summary>
+    /// <param name="AsOf">When the snapshot was last known to be current.</param>
+    public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
+
+    /// <summary>
+    /// The DCS gave no usable response before the deadline. This result proves neither that the leader lock is held nor
+    /// that it is lost (S6 in docs/invariants.md).
+    /// </summary>
+    public sealed record Unavailable(DcsFailure Failure) : DcsReading;
+}
+
+/// <summary>The reason why the DCS is unavailable.</summary>
+public enum DcsFailure
+{
+    /// <summary>No endpoint responded before the deadline.</summary>
+    TimedOut,
+
+    /// <summary>No endpoint accepted a connection.</summary>
+    Unreachable,
+
+    /// <summary>The response was unusable: an unknown status, a stale etcd member, or no quorum.</summary>
+    Inconclusive,
+
+    /// <summary>The host name of the endpoint could not be resolved, and no earlier address works.</summary>
+    NameResolution,
+}

@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster;
+
+/// <summary>The record that a member last published in its DCS key. Every field except the name is optional.</summary>
+public sealed record Member
+{
+    public required NodeName Name { get; init; }
+
+    /// <summary>
+    /// The PostgreSQL URL, <c>postgres://host:port/database</c>, without credentials; null if not published.
+    /// </summary>
+    public string? ConnUrl { get; init; }
+
+    /// <summary>The REST API URL, <c>http://host:port/patroni</c>; null if not published.</summary>
+    public string? ApiUrl { get; init; }
+
+    /// <summary>The published state; null if it is missing or this agent does not recognize it.</summary>
+    public PostgresState? State { get; init; }
+
+    /// <summary>The state as it was published, for display only; <c>unknown</c> if missing.</summary>
+    public string StateText { get; init; } = "unknown";
+
+    /// <summary>The published role; null if it is missing or this agent does not recognize it.</summary>
+    public PostgresRole? Role { get; init; }
+
+    /// <summary>The role as it was published, for display only; null if missing.</summary>
+    public string? RoleText { get; init; }
+
+    /// <summary>The Patroni version that the member reports; null if missing.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>Whether the record was written by HaAgent, as opposed to Patroni.</summary>
+    public bool RunsHaAgent { get; init; }
+
+    public Tags Tags { get; init; } = Tags.None;
+
+    /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>
+    public Lsn Position { get; init; }
+    public Lsn ReceiveLsn { get; init; }
+    public Lsn ReplayLsn { get; init; }
+    public Timeline Timeline { get; init; }
+
+    public ReplicationState ReplicationState { get; init; }
+
+    /// <summary>The replication state as it was published, for display only; null if missing.</summary>
+    public string? ReplicationStateText { get; init; }
+
+    /// <summary>
+    /// False while a newly promoted primary has not finished its first checkpoint; null if not published.
+    /// </summary>
+    public bool? CheckpointAfterPromote { get; init; }
+
+    public bool Pause { get; init; }
+    public bool PendingRestart { get; init; }
+
+    /// <summary>
+    /// Whether the member supports timing settings below Patroni's minimums (<c>haagent.features</c>).
+    /// </summary>
+    public bool SupportsShortTiming { get; init; }
+
+    /// <summary>
+    /// The <c>ttl</c> of the member's lease if the member uses timing settings below Patroni's minimums; otherwise
+    /// null.
+    /// </summary>
+    public TimeSpan? ShortTtl { get; init; }
+
+    /// <summary>
+    /// The logical slots of which the member has a usable copy (<c>haagent.logical_slots</c>). Null for a Patroni
+    /// member, because Patroni does not report its copies.
+    /// </summary>
+    public ImmutableArray<string>? UsableLogicalSlots { get; init; }
+
+    /// <summary>
+    /// The physical and logical slots, other than those of members, that the member serves as the leader or could serve
+    /// after a promotion (<c>haagent.slots</c>).
+    /// </summary>
+    public ImmutableArray<string> Slots { get; init; } = [];
+
+    /// <summary>
+    /// The public key that protects WAL sent to or from the member (<c>haagent.wal_key</c>). Null for a Patroni member,
+    /// which cannot receive WAL from another agent.
+    /// </summary>
+    public string? WalKey { get; init; }
+
+    /// <summary>
+    /// The PID of the checkpointer of a primary that uses synchronous replication (<c>haagent.checkpointer_pid</c>);
+    /// otherwise null. A new value shows that the server has dropped its replication connections.
+    /// </summary>
+    public long? CheckpointerPid { get; init; }
+
+    /// <summary>
+    /// Whether the member has detected a DCS rollback, such as a restore from a backup, and has not yet seen a leader
+    /// repair it.
+    /// </summary>
+    public bool ReportsDcsRollback { get; init; }
+
+    /// <summary>The timeline of the last leader known to the member; published only after a DCS rollback.</summary>
+    public Timeline ClusterTimeline { get; init; }
+
+    /// <summary>
+    /// Whether the member's data directory may lack commits that the member acknowledged earlier, for example because
+    /// the directory was replaced, restored or rewound.
+    /// </summary>
+    public bool IsDataUnverified { get; init; }
+
+    /// <summary>Whether the member's write probe fails (<c>haagent.write_fault</c>).</summary>
+    public bool HasWriteFault { get; init; }
+
+    /// <summary>
+    /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and
+    /// the other fields are unknown.
+    /// </summary>
+    public bool IsUnreadable { get; init; }
+
+    /// <summary>The lease that the member key is attached to.</summary>
+    public LeaseId LeaseId { get; init; }
+    public DcsVersion KeyVersion { get; init; }
+
+    /// <summary>The stored JSON, for listings that show fields which this type does not parse.</summary>
+    public string Raw { get; init; } = "{}";
+
+    public bool IsRunning => State == PostgresState.Running;
+    public bool HasPrimaryRole => Role == PostgresRole.Primary;
+    public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
+}

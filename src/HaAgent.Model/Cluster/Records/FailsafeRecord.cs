@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>Reads and writes the <c>failsafe</c> key, which maps member names to REST API URLs.</summary>
+public static class FailsafeRecord
+{
+    /// <summary>Returns the URLs by member name, or null if the value is unreadable.</summary>
+    public static ImmutableSortedDictionary<string, string>? Read(RecordValue key, RecordProblems problems)
+    {
+        if (problems.ReadObject(key, Validate) is not { } record)
+        {
+            return null;
+        }
+
+        var urls = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        foreach (var member in record.EnumerateObject())
+        {
+            urls[member.Name] = TolerantJson.GetText(member.Value) ?? "";
+        }
+
+        return urls.ToImmutable();
+    }
+
+    /// <summary>Returns the body of <c>POST /failsafe</c>: the leader's name, addresses and slot positions.</summary>
+    public static string WriteRequest(NodeIdentity leader, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
+    {
+        ArgumentNullException.ThrowIfNull(leader);
+        var positions = new JsonObject(
+            slots.Select(slot => KeyValuePair.Create(slot.Key, (JsonNode?)slot.Value.Value))
+        );
+        return JsonText.Compact(
+            new JsonObject
+            {
+                ["name"] = leader.Name.Value,
+                ["conn_url"] = leader.ConnUrl,
+                ["api_url"] = apiUrl,
+                ["slots"] = positions,
+            }
+        );
+    }
+
+    /// <summary>Returns the JSON for the <c>/failsafe</c> key.</summary>
+    /// <param name="apiUrls">The API URLs by member name, including this node, in output order.</param>
+    public static string Write(IEnumerable<KeyValuePair<string, string>> apiUrls)
+    {
+        var record = new JsonObject();
+        foreach (var (name, url) in apiUrls)
+        {
+            record[name] = url;
+        }
+
+        return JsonText.Compact(record);
+    }
+
+    private static string? Validate(JsonElement record) =>
+        record.EnumerateObject().All(IsValidEntry) ? null : "an entry is not a member name with a URL";
+
+    private static bool IsValidEntry(JsonProperty entry) =>
+        PrintableText.IsName(entry.Name)
+        && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
+        && MemberUrl.IsSafeApiUrl(entry.Value.GetString() ?? "");
+}

@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>
+/// Reads and writes the <c>history</c> key, a JSON array of <c>[timeline, LSN, reason, timestamp, new leader]</c>
+/// entries. The last two elements are optional.
+/// </summary>
+public static class HistoryRecord
+{
+    /// <summary>Parses the key.</summary>
+    /// <returns>
+    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. If there is no last valid value, the
+    /// result is null, which means that the cluster's timeline is unknown. Returning an empty history instead would
+    /// wrongly imply timeline 1.
+    /// </returns>
+    public static ImmutableArray<HistoryLine>? Read(
+        RecordValue key,
+        ImmutableArray<HistoryLine>? lastGood,
+        RecordProblems problems
+    ) => problems.ReadArray(key, Validate) is { } lines ? [.. lines.EnumerateArray().Select(ReadLine)] : lastGood;
+
+    /// <summary>
+    /// Returns a JSON array of lines, each <c>[timeline, lsn, reason, timestamp, leader]</c>. The last two elements are
+    /// optional.
+    /// </summary>
+    public static string Write(IEnumerable<HistoryLine> lines)
+    {
+        var record = new JsonArray();
+        foreach (var line in lines)
+        {
+            var elements = new JsonArray(line.ParentTimeline.Value, line.SwitchPoint.Value, line.Reason);
+            if (line.Timestamp is { } timestamp)
+            {
+                elements.Add((JsonNode)timestamp);
+                if (line.NewLeader is { } newLeader)
+                {
+                    elements.Add((JsonNode)newLeader);
+                }
+            }
+
+            record.Add((JsonNode)elements);
+        }
+
+        return JsonText.Compact(record);
+    }
+
+    private static string? Validate(JsonElement lines) =>
+        lines.EnumerateArray().All(IsValidLine) ? null : "a line does not begin with a timeline, an LSN and a reason";
+
+    private static bool IsValidLine(JsonElement line) =>
+        line.ValueKind == JsonValueKind.Array
+        && line.GetArrayLength() >= 3
+        && TolerantJson.GetTimeline(line[0]) is { IsKnown: true, Value: < Timeline.MaxId }
+        && TolerantJson.GetLsn(line[1]).IsKnown;
+
+    private static HistoryLine ReadLine(JsonElement line) =>
+        new(
+            TolerantJson.GetTimeline(line[0]),
+            TolerantJson.GetLsn(line[1]),
+            TolerantJson.GetText(line[2]) ?? "",
+            line.GetArrayLength() > 3 ? TolerantJson.GetText(line[3]) : null,
+            line.GetArrayLength() > 4 ? TolerantJson.GetText(line[4]) : null
+        );
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>Collects the unreadable records while the keys of a cluster are parsed.</summary>
+/// <param name="findRecord">Returns the record that a key name stands for, or null.</param>
+public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
+{
+    private readonly List<UnreadableRecord> _found = [];
+
+    /// <summary>The unreadable records, sorted by key name.</summary>
+    public ImmutableArray<UnreadableRecord> All => [.. _found.OrderBy(record => record.Key, StringComparer.Ordinal)];
+
+    /// <summary>
+    /// Parses the value as a JSON object. If the value is invalid, records the problem and returns null.
+    /// </summary>
+    /// <param name="check">Returns an error message for an invalid object, or null.</param>
+    public JsonElement? ReadObject(RecordValue key, Func<JsonElement, string?>? check = null) =>
+        Read(key, JsonValueKind.Object, check);
+
+    /// <summary>Like <see cref="ReadObject"/>, but for a JSON array.</summary>
+    public JsonElement? ReadArray(RecordValue key, Func<JsonElement, string?> check) =>
+        Read(key, JsonValueKind.Array, check);
+
+    public void Add(RecordValue key, string problem) =>
+        _found.Add(
+            new UnreadableRecord(
+                PrintableText.Excerpt(key.Name),
+                problem,
+                key.Value.GetHashCode(StringComparison.Ordinal),
+                findRecord(key.Name)
+            )
+        );
+
+    private JsonElement? Read(RecordValue key, JsonValueKind kind, Func<JsonElement, string?>? check)
+    {
+        if (JsonInput.TryParse(key.Value, out var root, out var problem, allowDuplicates: true))
+        {
+            problem =
+                root.ValueKind == kind
+                    ? check?.Invoke(root)
+                    : $"the value is not a JSON {kind.ToString().ToLowerInvariant()}";
+        }
+
+        if (problem is null)
+        {
+            return root;
+        }
+
+        Add(key, problem);
+        return null;
+    }
+}

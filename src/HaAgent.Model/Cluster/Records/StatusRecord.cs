@@ -1,0 +1,168 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>
+/// Reads and writes the <c>status</c> key, a JSON object with the leader's LSN and the LSNs of replication slots. Older
+/// Patroni versions wrote only the leader's LSN as a plain number, either to this key or to <c>optime/leader</c>.
+/// </summary>
+public static class StatusRecord
+{
+    /// <summary>The JSON field for <see cref="ClusterStatus.FinalTimeline"/>. Patroni ignores it.</summary>
+    public const string FinalTimelineField = "haagent_final_timeline";
+
+    private static readonly FieldRule OptimeRule = FieldRule.Lsn("optime");
+
+    /// <summary>
+    /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds
+    /// for the current LSNs.
+    /// </summary>
+    public static ClusterStatus Read(
+        RecordValue? status,
+        RecordValue? legacyOptime,
+        ClusterStatus lastGood,
+        RecordProblems problems
+    )
+    {
+        if ((status ?? legacyOptime) is not { } key)
+        {
+            return ClusterStatus.Empty;
+        }
+
+        var raw = status?.Value;
+        if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bareLsn))
+        {
+            return ClusterStatus.Empty with { Optime = new Lsn((ulong)bareLsn), Raw = raw };
+        }
+
+        if (problems.ReadObject(key, Validate) is not { } record)
+        {
+            return lastGood with { Raw = raw, FinalTimeline = default };
+        }
+
+        var extension = record.GetStructure("haagent", JsonValueKind.Object);
+        return new(record.GetLsn("optime"), SlotPositionsRecord.Read(record), ReadRetainSlots(record))
+        {
+            Timeline = TolerantJson.GetTimeline(extension?.GetField("timeline")),
+            Flushed = ReadFlushedLsns(extension),
+            FinalTimeline = TolerantJson.GetTimeline(record.GetField(FinalTimelineField)),
+            Raw = raw,
+        };
+    }
+
+    /// <summary>Returns the JSON for the key.</summary>
+    /// <param name="optime">The leader's LSN, which must be known.</param>
+    /// <param name="slots">
+    /// The slot positions in output order, with the leader's own slot last. Omitted from the JSON if empty.
+    /// </param>
+    /// <param name="retainSlots">The names of the member slots to retain, in any order. Omitted if empty.</param>
+    /// <param name="timeline">The primary's timeline. If it is unknown, the <c>haagent</c> field is omitted.</param>
+    /// <param name="flushed">Each member's highest flush LSN on that timeline, by member name.</param>
+    public static string Write(
+        Lsn optime,
+        IEnumerable<KeyValuePair<string, Lsn>> slots,
+        IEnumerable<string> retainSlots,
+        Timeline timeline = default,
+        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null
+    )
+    {
+        var record = new JsonObject { ["optime"] = optime.Value };
+        var positions = new JsonObject();
+        foreach (var (name, position) in slots)
+        {
+            positions[name] = position.Value;
+        }
+
+        if (positions.Count > 0)
+        {
+            record["slots"] = positions;
+        }
+
+        var retained = new JsonArray();
+        foreach (var name in retainSlots.Order(StringComparer.Ordinal))
+        {
+            retained.Add((JsonNode)name);
+        }
+
+        if (retained.Count > 0)
+        {
+            record["retain_slots"] = retained;
+        }
+
+        if (timeline.IsKnown)
+        {
+            var members = (flushed ?? [])
+                .OrderBy(member => member.Key, StringComparer.Ordinal)
+                .Select(member => KeyValuePair.Create(member.Key, (JsonNode?)member.Value.Value));
+            record["haagent"] = new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = new JsonObject(members) };
+        }
+
+        return JsonText.Compact(record);
+    }
+
+    /// <summary>
+    /// Returns the stored record with a new LSN. The leader writes the result just before it releases the leader lock.
+    /// </summary>
+    /// <param name="stored">The stored value. If it is not a JSON object, the result contains only the LSN.</param>
+    /// <param name="finalTimeline">
+    /// The timeline on which the primary stopped at <paramref name="optime"/>. Omitted from the JSON if unknown.
+    /// </param>
+    public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default)
+    {
+        var record = new JsonObject { ["optime"] = optime.Value };
+        if (finalTimeline.IsKnown)
+        {
+            record[FinalTimelineField] = finalTimeline.Value;
+        }
+
+        if (JsonInput.ParseObject(stored, allowDuplicates: true) is { } old)
+        {
+            foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots", "haagent"])
+            {
+                if (old[field] is { } kept)
+                {
+                    record[field] = kept.DeepClone();
+                }
+            }
+        }
+
+        return JsonText.Compact(record);
+    }
+
+    private static string? Validate(JsonElement record) =>
+        ReadRetainSlots(record).All(IsSlotName)
+            ? FieldRule.Check(record, OptimeRule)
+            : "retain_slots is not a list of slot names";
+
+    private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
+
+    private static ImmutableDictionary<string, Lsn> ReadFlushedLsns(JsonElement? extension)
+    {
+        var flushed = ImmutableDictionary<string, Lsn>.Empty;
+        if (extension?.GetStructure("flushed", JsonValueKind.Object) is not { } members)
+        {
+            return flushed;
+        }
+
+        foreach (var member in members.EnumerateObject())
+        {
+            if (TolerantJson.GetLsn(member.Value) is { IsKnown: true } lsn)
+            {
+                flushed = flushed.SetItem(member.Name, lsn);
+            }
+        }
+
+        return flushed;
+    }
+
+    private static ImmutableArray<string> ReadRetainSlots(JsonElement record) =>
+        record.GetStructure("retain_slots", JsonValueKind.Array) is { } names
+            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
+            : [];
+}

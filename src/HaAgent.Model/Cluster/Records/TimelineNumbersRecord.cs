@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>
+/// Reads and writes the <c>haagent/timelines</c> key. The key records the highest timeline ID that has been reserved
+/// for a promotion, and where the current timeline branched off. See docs/adr/0015-timeline-numbers-are-used-once.md.
+/// </summary>
+public static class TimelineNumbersRecord
+{
+    private static readonly FieldRule[] Rules =
+    [
+        FieldRule.TimelineId("highest"),
+        FieldRule.TimelineId("current"),
+        FieldRule.TimelineId("parent"),
+        FieldRule.Lsn("from"),
+        FieldRule.ShortText("leader"),
+    ];
+
+    public static TimelineNumbers Read(RecordValue key, TimelineNumbers lastGood, RecordProblems problems)
+    {
+        return problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is { } record
+            ? new TimelineNumbers(
+                TolerantJson.GetTimeline(record.GetField("highest")),
+                TolerantJson.GetTimeline(record.GetField("current")),
+                new NodeName(record.GetText("leader") ?? ""),
+                new(TolerantJson.GetTimeline(record.GetField("parent")), record.GetLsn("from")),
+                key.Version
+            )
+            : lastGood with
+            {
+                Version = key.Version,
+            };
+    }
+
+    public static string Write(TimelineNumbers numbers) =>
+        JsonText.Compact(
+            new JsonObject
+            {
+                ["highest"] = numbers.Highest.Value,
+                ["current"] = numbers.Current.Value,
+                ["leader"] = numbers.Leader.Value,
+                ["parent"] = numbers.Parent.Timeline.Value,
+                ["from"] = numbers.Parent.Lsn.Value,
+            }
+        );
+}

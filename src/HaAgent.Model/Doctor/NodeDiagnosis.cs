@@ -1,0 +1,168 @@
+namespace HaAgent.Model.Doctor;
+
+/// <summary>The response to <c>POST /diagnose</c>.</summary>
+/// <param name="ReceivedAt">The member's wall clock when the request arrived.</param>
+/// <param name="SentAt">The member's wall clock when the response was sent.</param>
+/// <param name="IsApiProtected">Whether a password, a client certificate or an allowlist restricts access.</param>
+/// <param name="ServedCertificateExpiry">When the loaded certificate of the API expires; null without TLS.</param>
+public sealed record DiagnosisReply(
+    DateTimeOffset ReceivedAt,
+    DateTimeOffset SentAt,
+    bool IsApiProtected,
+    DateTimeOffset? ServedCertificateExpiry,
+    NodeDiagnosis Node
+)
+{
+    /// <summary>The path in the REST API, without the leading slash.</summary>
+    public const string Path = "diagnose";
+}
+
+/// <summary>What one member has measured for <c>haagentctl doctor</c>. It contains no secret and no verdict.</summary>
+/// <param name="Leader">The leader in the member's last DCS snapshot: empty for none, null without a snapshot.</param>
+/// <param name="Peers">The other members in that snapshot.</param>
+/// <param name="InvalidSettings">The names of the dynamic settings that the member ignores.</param>
+/// <param name="JournalFault">Why the event journal is incomplete or is not being saved; otherwise null.</param>
+/// <param name="Poolers">The poolers that this member would pause in a switchover.</param>
+public sealed record NodeDiagnosis(
+    string? Leader,
+    DcsLatency Dcs,
+    PeerDiagnosis[] Peers,
+    FencingState Fencing,
+    RewindSettings Rewind,
+    string[] InvalidSettings,
+    Measurement<ServerDiagnosis> Server,
+    Measurement<DiskUsage[]> Disks,
+    Measurement<CertificateFile[]> Certificates,
+    string? JournalFault,
+    PoolerDiagnosis[] Poolers
+);
+
+/// <summary>A measured value, or the reason why there is none.</summary>
+public sealed record Measurement<T>(T? Value, string? Error)
+    where T : class;
+
+/// <summary>The duration of a linearizable read of the DCS, and the limits that apply to it.</summary>
+/// <param name="Seconds">The median of up to three reads; null if a read failed.</param>
+/// <param name="RenewalMarginSeconds">By how much a renewal can be delayed before a primary is fenced.</param>
+/// <param name="DnsProblems">The recent lookups of this member that were slow or have failed.</param>
+public sealed record DcsLatency(
+    double? Seconds,
+    string? Error,
+    double TtlSeconds,
+    double RenewalMarginSeconds,
+    string[]? DnsProblems = null
+);
+
+/// <summary>The outcome of the connections from one member to another.</summary>
+/// <param name="ApiError">Why the other member's REST API did not respond; null if it did.</param>
+public sealed record PeerDiagnosis(
+    string Name,
+    string? ApiUrl,
+    string? ApiError,
+    LoginResult Replication,
+    LoginResult Rewind
+);
+
+/// <summary>The outcome of a login to another member's PostgreSQL server.</summary>
+/// <param name="Error">The error message; null if the login worked.</param>
+public sealed record LoginResult(string User, LoginOutcome Outcome, string? Error);
+
+public enum LoginOutcome
+{
+    Accepted,
+
+    /// <summary>The server refused the user.</summary>
+    Refused,
+
+    /// <summary>The server accepted the rewind user, but the user may not execute a function of pg_rewind.</summary>
+    MissingPrivilege,
+
+    /// <summary>No connection could be established, or the server accepts no connections at present.</summary>
+    Unreachable,
+
+    /// <summary>The attempt does not show whether PostgreSQL's own tools could log in when they need to.</summary>
+    Inconclusive,
+}
+
+/// <summary>What the admin console of a PgBouncer has reported.</summary>
+/// <param name="Error">Why the console could not be queried; null if it could.</param>
+/// <param name="LeaderAddress">The leader's <c>HOST:PORT</c>; null if no leader is known to accept writes.</param>
+/// <param name="Databases">The databases that <c>haagent.pgbouncer.databases</c> selects.</param>
+/// <param name="SettingProblems">The messages of <c>--validate-config</c> about the pooler's settings.</param>
+public sealed record PoolerDiagnosis(
+    string Address,
+    string? Error,
+    string? LeaderAddress,
+    PoolerDatabase[] Databases,
+    string[] SettingProblems
+);
+
+/// <summary>A database of a pooler.</summary>
+/// <param name="Server">The <c>HOST:PORT</c> to which the pooler connects.</param>
+public sealed record PoolerDatabase(string Name, string Server, bool IsPaused);
+
+/// <summary>The state of the mechanisms that fence a primary whose agent hangs.</summary>
+/// <param name="WatchdogMode">The value of <c>watchdog.mode</c>; null if there is no <c>watchdog</c> section.</param>
+/// <param name="WatchdogError">Why the device is not used; null if it is usable.</param>
+public sealed record FencingState(bool IsGuardOff, bool IsGuardMissing, string? WatchdogMode, string? WatchdogError);
+
+/// <summary>The settings that decide how a diverged member rejoins.</summary>
+/// <param name="ReplacesDivergedData">The value of <c>remove_data_directory_on_diverged_timelines</c>.</param>
+public sealed record RewindSettings(bool UsePgRewind, bool ReplacesDivergedData);
+
+/// <summary>What the local PostgreSQL server has reported.</summary>
+/// <param name="RewindObstacle">Why pg_rewind could not run on this server; null if it could.</param>
+/// <param name="Parameters">The parameters that differ from PostgreSQL's defaults, with secrets masked.</param>
+/// <param name="RoleParameters">The parameters that the configuration sets differently for each role.</param>
+/// <param name="OverriddenParameters">The configured parameters that <c>ALTER SYSTEM</c> overrides.</param>
+public sealed record ServerDiagnosis(
+    bool InRecovery,
+    string? RewindObstacle,
+    long MaxWalBytes,
+    SlotUsage[] Slots,
+    ArchiverState Archiver,
+    ParameterSetting[] Parameters,
+    string[] RoleParameters,
+    string[] OverriddenParameters,
+    string[] PendingRestart
+);
+
+public sealed record ParameterSetting(string Name, string Value);
+
+/// <summary>A replication slot and the WAL that it retains.</summary>
+/// <param name="IsLost">Whether WAL that the slot needs has been removed.</param>
+public sealed record SlotUsage(string Name, bool IsActive, bool IsLost, long RetainedBytes);
+
+/// <summary>The state of WAL archiving.</summary>
+/// <param name="IsActive">Whether <c>archive_mode</c> makes the server archive in its current role.</param>
+/// <param name="HasCommand">Whether <c>archive_command</c> or <c>archive_library</c> is set.</param>
+/// <param name="FailedFile">The file of the last attempt if that attempt failed; otherwise null.</param>
+/// <param name="StalledSeconds">For how long files have been waiting without any file being archived.</param>
+/// <param name="IsEnabled">Whether the server would archive as a primary.</param>
+/// <param name="KeptFiles">The number of files from its time as primary that the agent has yet to archive.</param>
+public sealed record ArchiverState(
+    bool IsActive,
+    bool HasCommand,
+    string? FailedFile,
+    long WaitingFiles,
+    double StalledSeconds,
+    bool IsEnabled = false,
+    int KeptFiles = 0
+);
+
+/// <summary>The space on the file system of a directory.</summary>
+/// <param name="TotalBytes">The used and the available space, without the space that is reserved for root.</param>
+public sealed record DiskUsage(string Path, bool HoldsWal, long FreeBytes, long TotalBytes);
+
+/// <summary>A certificate file that a setting names.</summary>
+/// <param name="Expiry">Null if the file is unreadable.</param>
+/// <param name="Problem">Why the certificate in use, whose expiry is given, is not the one in the file.</param>
+public sealed record CertificateFile(string Setting, string Path, DateTimeOffset? Expiry, string? Problem = null);
+
+/// <summary>One item of the response to <c>POST /support-files</c>.</summary>
+/// <param name="Content">The text with its secrets removed; null if the file could not be read.</param>
+public sealed record SupportFile(string Name, string? Content, string? Error)
+{
+    /// <summary>The path in the REST API, without the leading slash.</summary>
+    public const string Path = "support-files";
+}

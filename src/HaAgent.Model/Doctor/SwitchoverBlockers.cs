@@ -1,0 +1,23 @@
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Model.Doctor;
+
+/// <summary>The response to <c>POST /blockers</c>: the clients that would hold up a switchover.</summary>
+/// <param name="Queries">The queries that block WAL replay on this member.</param>
+/// <param name="Poolers">What would happen if this member paused the poolers; empty unless it is the leader.</param>
+public sealed record SwitchoverBlockers(string[] Queries, PauseProblem[] Poolers)
+{
+    public const string Path = "blockers";
+
+    /// <summary>How long to wait for the response. The member observes the poolers for several seconds.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(16);
+
+    /// <returns>Null if the body is not such a response.</returns>
+    public static SwitchoverBlockers? Parse(string body) =>
+        TypedJson.Parse(body, DoctorJson.Default.SwitchoverBlockers);
+}
+
+/// <summary>A reason why a pooler could not hold all of its clients during a switchover.</summary>
+/// <param name="Text">A sentence without the final period.</param>
+/// <param name="Aborts">Whether the switchover would fail. Otherwise some clients would get errors.</param>
+public sealed record PauseProblem(string Text, bool Aborts);

@@ -1,0 +1,136 @@
+using System.Globalization;
+
+namespace HaAgent.Model.Formats;
+
+/// <summary>Parses the numeric part of a setting in decimal, octal or hexadecimal notation.</summary>
+internal static class NumberText
+{
+    /// <summary>
+    /// Splits text into a number and a unit, which may be empty. Returns null if the text does not have that form.
+    /// </summary>
+    public static (string Number, string Unit)? Split(string? text)
+    {
+        text = text?.Trim();
+        if (string.IsNullOrEmpty(text))
+        {
+            return null;
+        }
+
+        var end = IsHexadecimal(text) ? FindHexadecimalEnd(text) : FindDecimalEnd(text);
+        var unit = text[end..].TrimStart();
+        return end == 0 || !unit.All(char.IsAsciiLetter) ? null : (text[..end], unit);
+    }
+
+    public static long? ParseInteger(string number)
+    {
+        var digits = number.AsSpan(SignLength(number));
+        long value;
+        if (IsHexadecimal(number))
+        {
+            if (
+                !long.TryParse(digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value)
+                || value < 0
+            )
+            {
+                return null;
+            }
+        }
+        else if (digits.Length > 1 && digits[0] == '0')
+        {
+            if (ParseOctal(digits) is not { } octal)
+            {
+                return null;
+            }
+
+            value = octal;
+        }
+        else if (!long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out value))
+        {
+            return null;
+        }
+
+        return number[0] == '-' ? -value : value;
+    }
+
+    /// <summary>
+    /// Parses a decimal number. Accepts a fraction, an exponent, and integers that are too large for 64 bits. Returns
+    /// null if the number is octal, hexadecimal or invalid.
+    /// </summary>
+    public static double? ParseReal(string number)
+    {
+        var isAllDigits = number.AsSpan(SignLength(number)).IndexOfAnyExceptInRange('0', '9') < 0;
+        var isOctal = isAllDigits && number.Length > SignLength(number) + 1 && number[SignLength(number)] == '0';
+        return
+            !isOctal
+            && !IsHexadecimal(number)
+            && double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            && double.IsFinite(value)
+            ? value
+            : null;
+    }
+
+    private static long? ParseOctal(ReadOnlySpan<char> digits)
+    {
+        long value = 0;
+        foreach (var digit in digits)
+        {
+            if (digit is < '0' or > '7' || value > long.MaxValue >> 3)
+            {
+                return null;
+            }
+
+            value = (value << 3) | (long)(digit - '0');
+        }
+
+        return value;
+    }
+
+    private static int SignLength(string number) => number[0] is '+' or '-' ? 1 : 0;
+
+    private static bool IsHexadecimal(string text)
+    {
+        var digits = text.AsSpan(SignLength(text));
+        return digits.Length > 2 && digits[0] == '0' && digits[1] is 'x' or 'X' && char.IsAsciiHexDigit(digits[2]);
+    }
+
+    private static int FindHexadecimalEnd(string text)
+    {
+        var end = SignLength(text) + 2;
+        while (end < text.Length && char.IsAsciiHexDigit(text[end]))
+        {
+            end++;
+        }
+
+        return end;
+    }
+
+    private static int FindDecimalEnd(string text)
+    {
+        var end = SkipDigits(text, SignLength(text));
+        if (end < text.Length && text[end] == '.')
+        {
+            end = SkipDigits(text, end + 1);
+        }
+
+        // An exponent belongs to the number only if it has digits: "1e3" is 1000, but "1e" is 1 with the unknown unit
+        // "e".
+        if (end > 0 && end < text.Length && text[end] is 'e' or 'E')
+        {
+            var exponentStart = end + 1 < text.Length && text[end + 1] is '+' or '-' ? end + 2 : end + 1;
+            var exponentEnd = SkipDigits(text, exponentStart);
+            end = exponentEnd > exponentStart ? exponentEnd : end;
+        }
+
+        return text.AsSpan(0, end).IndexOfAnyInRange('0', '9') < 0 ? 0 : end;
+    }
+
+    private static int SkipDigits(string text, int from)
+    {
+        while (from < text.Length && char.IsAsciiDigit(text[from]))
+        {
+            from++;
+        }
+
+        return from;
+    }
+}

@@ -1,0 +1,65 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Server;
+
+/// <summary>
+/// The state that a node saves in a local file. By comparing this record with the current state, the node can detect
+/// that its data directory or the DCS was restored to an older state.
+/// </summary>
+/// <remarks>See docs/adr/0027-write-gate.md.</remarks>
+public sealed record NodeRecord
+{
+    /// <summary>The PostgreSQL system identifier in decimal. The record does not apply to any other cluster.</summary>
+    public string SystemIdentifier { get; init; } = "";
+
+    /// <summary>
+    /// The <see cref="DataDirectory.Initialized.CopyId"/> of the directory that the record describes.
+    /// </summary>
+    public string CopyId { get; init; } = "";
+
+    /// <summary>The highest WAL position that this node is known to have had on disk.</summary>
+    public WalPosition HighestPosition { get; init; }
+
+    /// <summary>
+    /// Whether the data directory may lack commits that this node acknowledged as a synchronous standby. That is
+    /// possible if the directory was replaced, restored or rewound after this node was added to the <c>/sync</c> key.
+    /// </summary>
+    public bool IsUnverified { get; init; }
+
+    /// <summary>
+    /// Whether a divergence check found local WAL that may be newer than the leader's. The agent never rewinds or
+    /// removes such data on its own.
+    /// </summary>
+    public bool HasNewerHistory { get; init; }
+
+    /// <summary>The timeline of the last leader that this node knows of.</summary>
+    public Timeline ClusterTimeline { get; init; }
+
+    /// <summary>The DCS's high-water mark, as last seen. It is not updated from a DCS that was rolled back.</summary>
+    public DcsMark Dcs { get; init; }
+
+    /// <summary>
+    /// The content of the <c>/sync</c> key as last seen, without the key's version. It is not updated from a DCS that
+    /// was rolled back.
+    /// </summary>
+    public SyncState Sync { get; init; } = SyncState.Off;
+
+    /// <summary>
+    /// The member that this replica streamed from under the last leader; null if this node was that leader. In failsafe
+    /// mode, a replica that is started while the DCS shows no leader streams from this member again.
+    /// </summary>
+    public Upstream? Upstream { get; init; }
+}
+
+/// <summary>Persists the <see cref="NodeRecord"/> across agent restarts and reboots.</summary>
+public interface INodeRecordFile
+{
+    /// <summary>Reads the record. Called once, when the agent starts.</summary>
+    /// <returns>Null if there is no record or it cannot be read. Nothing is thrown.</returns>
+    NodeRecord? Read();
+
+    /// <summary>Replaces the record atomically and durably, without blocking the calling thread.</summary>
+    /// <returns>Failure, with the error message, if the record could not be written. Nothing is thrown.</returns>
+    Task<StepResult> SaveAsync(NodeRecord record, CancellationToken cancellationToken);
+}

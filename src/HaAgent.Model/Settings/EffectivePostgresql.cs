@@ -1,0 +1,108 @@
+using System.Collections.Frozen;
+using System.Text.Json.Nodes;
+
+namespace HaAgent.Model.Settings;
+
+/// <summary>
+/// Computes the effective <c>postgresql</c> section by overlaying the local configuration on the dynamic one.
+/// </summary>
+/// <remarks>
+/// A local value replaces the dynamic value as a whole. The exception is <c>parameters</c>, which is merged key by key;
+/// local values of the <see cref="ControlledParameters"/> are ignored. <c>use_slots</c> can be set only in the dynamic
+/// configuration. The addresses, <c>data_dir</c>, <c>config_dir</c> and the credentials can be set only locally.
+/// </remarks>
+public static class EffectivePostgresql
+{
+    /// <summary>The parameters that the agent controls. Values in the local configuration are ignored.</summary>
+    public static readonly FrozenSet<string> ControlledParameters = new[]
+    {
+        "listen_addresses",
+        "port",
+        "cluster_name",
+        "wal_level",
+        "hot_standby",
+        "max_connections",
+        "max_wal_senders",
+        "max_replication_slots",
+        "max_prepared_transactions",
+        "max_locks_per_transaction",
+        "max_worker_processes",
+        "track_commit_timestamp",
+        "wal_log_hints",
+        "wal_keep_segments",
+        "wal_keep_size",
+    }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+
+    private static readonly FrozenSet<string> LocalOnly = new[]
+    {
+        "connect_address",
+        "proxy_address",
+        "listen",
+        "config_dir",
+        "data_dir",
+        "pgpass",
+        "authentication",
+    }.ToFrozenSet();
+
+    private static readonly FrozenSet<string> NeverConfigurable = new[]
+    {
+        "listen_addresses",
+        "port",
+        "cluster_name",
+    }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Merges the dynamic and the local <c>postgresql</c> sections.</summary>
+    /// <param name="dynamic">The whole dynamic configuration.</param>
+    /// <param name="local">The local <c>postgresql</c> section.</param>
+    /// <returns>
+    /// A new section. It always has <c>parameters</c>, which contains the configured values and no defaults.
+    /// </returns>
+    public static JsonObject Merge(JsonObject? dynamic, JsonObject? local)
+    {
+        var merged = new JsonObject();
+        var dynamicSection = dynamic?["postgresql"] as JsonObject ?? [];
+        foreach (var (name, value) in dynamicSection)
+        {
+            if (!LocalOnly.Contains(name) && name != "parameters")
+            {
+                merged[name] = value?.DeepClone();
+            }
+        }
+
+        foreach (var (name, value) in local ?? [])
+        {
+            if (name is not ("use_slots" or "parameters"))
+            {
+                merged[name] = value?.DeepClone();
+            }
+        }
+
+        merged["parameters"] = MergeParameters(
+            dynamicSection["parameters"] as JsonObject,
+            local?["parameters"] as JsonObject
+        );
+        return merged;
+    }
+
+    private static JsonObject MergeParameters(JsonObject? dynamicParameters, JsonObject? localParameters)
+    {
+        var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
+        foreach (var (name, value) in dynamicParameters ?? [])
+        {
+            if (!NeverConfigurable.Contains(name))
+            {
+                merged[name] = value?.DeepClone();
+            }
+        }
+
+        foreach (var (name, value) in localParameters ?? [])
+        {
+            if (!ControlledParameters.Contains(name))
+            {
+                merged[name] = value?.DeepClone();
+            }
+        }
+
+        return merged;
+    }
+}

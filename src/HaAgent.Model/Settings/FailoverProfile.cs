@@ -1,0 +1,43 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Model.Settings;
+
+/// <summary>
+/// A tested combination of the timing settings and failsafe mode, selected by <c>haagent.failover_profile</c> in the
+/// dynamic configuration.
+/// </summary>
+/// <param name="Name">The value of the setting.</param>
+/// <param name="Timing">
+/// The values that replace <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>; null if those settings apply.
+/// </param>
+/// <param name="UsesFailsafe">Whether the profile turns failsafe mode on, regardless of <c>failsafe_mode</c>.</param>
+/// <remarks>See docs/adr/0040-failover-profile.md.</remarks>
+public sealed record FailoverProfile(string Name, Timing? Timing, bool UsesFailsafe)
+{
+    /// <summary>The key of the setting in the <c>haagent</c> section.</summary>
+    public const string Key = "failover_profile";
+
+    public static readonly FailoverProfile Default = new("default", Timing: null, UsesFailsafe: false);
+
+    /// <summary>Replaces a lost host in about five seconds.</summary>
+    /// <remarks>
+    /// A <c>retry_timeout</c> of 2 s lets one renewal try two etcd members. Failsafe mode is needed because an election
+    /// in etcd can take longer than the time that is left to renew the lease.
+    /// </remarks>
+    public static readonly FailoverProfile Fast = new(
+        "fast",
+        new Timing(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)),
+        UsesFailsafe: true
+    );
+
+    /// <summary>Returns the profile with the given name, ignoring case; null if there is none.</summary>
+    internal static FailoverProfile? Find(JsonNode? name) =>
+        Array.Find([Default, Fast], profile =>
+            profile.Name.Equals(ValueParsers.GetText(name), StringComparison.OrdinalIgnoreCase)
+        );
+
+    /// <summary>Reads the profile from a dynamic configuration. A missing or invalid value means the default.</summary>
+    internal static FailoverProfile Read(JsonObject document) =>
+        Find((document["haagent"] as JsonObject)?[Key]) ?? Default;
+}

@@ -1,0 +1,434 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.Effects;
+
+/// <summary>
+/// Executes the decisions that send a request to the DCS. The event loop does not await a request; the result arrives
+/// as an event that wakes the loop.
+/// </summary>
+internal sealed class DcsEffects(
+    IDcs dcs,
+    HistoryPublisher history,
+    RenewalMeter renewalMeter,
+    Func<bool> tryArmGuard,
+    LoopServices loop
+)
+{
+    /// <summary>
+    /// The time limit for acquiring the leader lock. The decision to acquire the lock is based on WAL positions that
+    /// become stale quickly, so after this time the election is repeated.
+    /// </summary>
+    private static readonly TimeSpan MaxAcquireTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+
+    public IFloatingIp? FloatingIp { get; init; }
+
+    private Instant Now => Instant.Now(loop.Clock);
+
+    public void Renew(NodeView view, bool mayCreate)
+    {
+        var sentAt = Now;
+        renewalMeter.RecordSent(view.State.Leadership.RenewAt, sentAt, view.State.Leadership.Authority);
+
+        // If the server may be writable, the renewal must finish before fencing is due. Take the fencing time from
+        // view.Authority, which has no deadline while the cluster is paused. The deadline in Leadership.Authority can
+        // pass during a pause, and would then leave no time for any renewal.
+        var deadline =
+            view.MayBeWritable() && view.State.Leadership.Authority is not WriteAuthority.None
+                ? Instant.Min(GetDeadline(view), view.Authority.FenceAt)
+                : GetDeadline(view);
+        SendLeaseRequest(view, DcsRequest.Renewing, cancellationToken =>
+            RenewAsync(sentAt, mayCreate, deadline, cancellationToken)
+        );
+    }
+
+    public void Acquire(NodeView view) =>
+        SendLeaseRequest(
+            view,
+            DcsRequest.Acquiring,
+            cancellationToken =>
+                dcs.AcquireAsync(Instant.Min(GetDeadline(view), view.At + MaxAcquireTime), cancellationToken),
+            result => ClearFailoverIfElectedAsync(view, result)
+        );
+
+    public void Reclaim(NodeView view, DcsVersion expected)
+    {
+        var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.ReclaimUntil ?? view.At);
+        SendLeaseRequest(view, DcsRequest.Acquiring, cancellationToken =>
+            dcs.ReclaimAsync(expected, deadline, cancellationToken)
+        );
+    }
+
+    /// <summary>
+    /// Writes the first leader key after a bootstrap. Once the key exists, other members can clone this primary and
+    /// take over from it, even if the DCS response is lost. So before the request is sent, the write authority (this
+    /// node's permission to accept writes) gets a deadline, and the lease guard is armed to enforce that deadline. If
+    /// the guard cannot be armed, no request is sent.
+    /// </summary>
+    public void CreateFirstLock(NodeView view)
+    {
+        var guarantee = view.State.Leadership.LimitToNextLease(view.LeaseTiming.Ttl);
+        loop.Node.Apply(new FirstLockRequested(LeaseTimes.From(Now, guarantee).GuardAt));
+        if (tryArmGuard())
+        {
+            SendLeaseRequest(view, DcsRequest.ForceAcquiring, cancellationToken =>
+                dcs.ForceAcquireAsync(GetDeadline(view), cancellationToken)
+            );
+        }
+    }
+
+    public void Release(NodeView view, Decision.ReleaseLock release)
+    {
+        // Revoke write authority first. The release may succeed without a response, and another member may then become
+        // leader.
+        loop.Node.Apply(new LockReleaseStarted());
+        loop.Background.Track(ReleaseAsync(view, release));
+    }
+
+    public void CreateInitialize(NodeView view) => StartWrite("initialize", async () =>
+        {
+            var outcome = await dcs.CreateAsync(DcsRecord.Initialize, "", GetDeadline(view), CancellationToken.None);
+            if (outcome == WriteOutcome.Written)
+            {
+                loop.Node.Apply(new BootstrapClaimed());
+                loop.Node.Apply(new OperationStarted(new Bootstrap()));
+            }
+
+            return outcome;
+        });
+
+    public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
+        StartWrite("initialize", () =>
+            write.KeyExists
+                ? dcs.WriteAsync(
+                    DcsRecord.Initialize,
+                    write.SystemIdentifier,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+                : dcs.CreateAsync(
+                    DcsRecord.Initialize,
+                    write.SystemIdentifier,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+        );
+
+    /// <summary>
+    /// Deletes the initialize key, but only if the key still has the version that this node has seen. If an earlier
+    /// delete succeeded without a response, the key may now belong to another node.
+    /// </summary>
+    public void DeleteInitialize(NodeView view) =>
+        StartWrite("initialize", () =>
+            dcs.DeleteAsync(
+                DcsRecord.Initialize,
+                view.Cluster?.InitializeVersion,
+                GetDeadline(view),
+                CancellationToken.None
+            )
+        );
+
+    public void DeleteLeader(NodeView view, DcsVersion expected) =>
+        StartWrite("leader", () =>
+            dcs.DeleteAsync(DcsRecord.Leader, expected, GetDeadline(view), CancellationToken.None)
+        );
+
+    public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
+        StartWrite("config", () =>
+            dcs.WriteAsync(DcsRecord.Config, json, write.Version, GetDeadline(view), CancellationToken.None)
+        );
+
+    public void ClearFailover(NodeView view, Decision.ClearFailoverRequest clear)
+    {
+        var value = FailoverRecord.Write(NodeName.None, NodeName.None, scheduledAt: null);
+        StartWrite("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, GetDeadline(view), CancellationToken.None)
+        );
+    }
+
+    /// <summary>
+    /// Reserves a timeline ID with a compare-and-set, so that two members cannot reserve the same ID.
+    /// </summary>
+    public void ReserveTimeline(NodeView view, Timeline next)
+    {
+        var stored = view.Cluster!.Timelines; // Not null: a node that holds the lock has read the DCS.
+        StartWrite("timelines", async () =>
+        {
+            var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
+            var value = TimelineNumbersRecord.Write(stored with { Highest = next });
+            var outcome = await dcs.WriteAsync(
+                DcsRecord.Timelines,
+                value,
+                stored.Version,
+                deadline,
+                CancellationToken.None
+            );
+            loop.Node.Apply(new TimelineReservationCompleted(next, outcome, view.Settings.LoopWait, view.At));
+            return outcome;
+        });
+    }
+
+    /// <summary>
+    /// Turns the scheduled switchover request into an immediate one, unless the request was changed or withdrawn.
+    /// </summary>
+    public void StartScheduledSwitchover(NodeView view) => SetCandidate(view, view.Cluster!.Failover.Candidate);
+
+    /// <summary>
+    /// Rewrites the switchover request as an immediate one for the given candidate, unless the request has changed
+    /// since it was read.
+    /// </summary>
+    public void SetCandidate(NodeView view, NodeName candidate)
+    {
+        var request = view.Cluster!.Failover; // Not null: the decision was based on this snapshot.
+        var value = FailoverRecord.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
+        StartWrite("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, request.Version, GetDeadline(view), CancellationToken.None)
+        );
+    }
+
+    private static Instant GetDeadline(NodeView view) => view.At + view.Settings.RetryTimeout;
+
+    private void SendLeaseRequest(
+        NodeView view,
+        DcsRequest request,
+        Func<CancellationToken, Task<LeaseResult>> send,
+        Func<LeaseResult, Task>? onCompleted = null
+    )
+    {
+        loop.Node.Apply(new LeaseRequestSent(request));
+        loop.Background.Track(SendLeaseRequestAsync(view, request, send, onCompleted));
+    }
+
+    private async Task<LeaseResult> RenewAsync(
+        Instant sentAt,
+        bool mayCreate,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var result = await dcs.RenewAsync(mayCreate, deadline, cancellationToken);
+        renewalMeter.RecordCompleted(sentAt, Now);
+        return result;
+    }
+
+    private async Task SendLeaseRequestAsync(
+        NodeView view,
+        DcsRequest request,
+        Func<CancellationToken, Task<LeaseResult>> send,
+        Func<LeaseResult, Task>? onCompleted
+    )
+    {
+        var result = await send(CancellationToken.None);
+        var now = Now;
+        LogLeaseResult(view, request, result, now);
+
+        // A successful renewal does not cancel fencing that is in progress. The renewed lease can be used once fencing
+        // has finished.
+        loop.Node.ApplyAndWake(new LeaseRequestCompleted(request, result, view.Settings.Timing, now));
+        if (onCompleted is not null)
+        {
+            await loop.Faults.RunAsync("the failover record", () => onCompleted(result));
+        }
+    }
+
+    /// <summary>
+    /// Clears the <c>/failover</c> request if this node has won the election. While the cluster is paused, the request
+    /// is left unchanged unless it is a switchover request that names another member as the leader. If such a request
+    /// names this node as the candidate, the candidate field is kept, so that the other members can still see the
+    /// request.
+    /// </summary>
+    private async Task ClearFailoverIfElectedAsync(NodeView view, LeaseResult result)
+    {
+        if (result.Outcome != LeaseOutcome.Held || view.Cluster is not { Failover: { IsPresent: true } request })
+        {
+            return;
+        }
+
+        if (view.Settings.Pause && (!request.IsSwitchover || request.Leader == view.Self))
+        {
+            return; // The request has no leader field, or names this node as the leader.
+        }
+
+        // Unless the cluster is paused and this node is the candidate, clear the whole request. A switchover to another
+        // candidate is obsolete, because the leader that it named is gone.
+        var keepCandidate = view.Settings.Pause && request.Candidate == view.Self;
+        var value = FailoverRecord.Write(
+            NodeName.None,
+            keepCandidate ? request.Candidate : NodeName.None,
+            scheduledAt: null
+        );
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.Failover,
+            value,
+            view.Settings.Pause ? request.Version : null,
+            GetDeadline(view),
+            CancellationToken.None
+        );
+        LogIfNotWritten("failover", outcome);
+    }
+
+    private async Task WriteFinalRecordsAsync(NodeView view, Decision.ReleaseLock release)
+    {
+        if (release.IsVoluntary)
+        {
+            var value = VoluntaryFailover.Write(view.Self);
+            LogIfNotWritten(
+                "voluntary failover",
+                await dcs.WriteAsync(
+                    DcsRecord.VoluntaryFailover,
+                    value,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+            );
+        }
+
+        // The history is read from pg_wal, so a hung disk would block the release.
+        var isDiskHung = view.State.WriteHealth.Fault == WriteFault.DiskHung;
+        if (!isDiskHung && HistoryTask.GetIfDueBeforeRelease(view) is { } dueHistory)
+        {
+            var (historyOutcome, timelinesOutcome) = await history.WriteAsync(
+                view,
+                dueHistory,
+                GetDeadline(view),
+                CancellationToken.None
+            );
+            LogIfNotWritten("history", historyOutcome);
+            LogIfNotWritten("timelines", timelinesOutcome);
+        }
+
+        if (release.FinalPosition.IsKnown)
+        {
+            var timeline = (view.State.Operation as Switchover)?.Timeline
+                ?? MissingWal.GetFinalWal(view)?.Final.Timeline
+                ?? Timeline.Unknown;
+            var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
+            LogIfNotWritten(
+                "status",
+                await dcs.WriteAsync(
+                    DcsRecord.Status,
+                    status,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+            );
+        }
+    }
+
+    private async Task ReleaseAsync(NodeView view, Decision.ReleaseLock release)
+    {
+        // The next leader takes the floating IP addresses, so this host must remove them first.
+        var addressRemoval = FloatingIp?.RemoveAsync() ?? Task.CompletedTask;
+        await loop.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(view, release));
+        await addressRemoval;
+
+        // Use a new deadline, because writing the final records may have used up the old one. If the release were
+        // skipped, the candidates would have to wait for the lease to expire.
+        var outcome = await dcs.ReleaseAsync(Now + view.Settings.RetryTimeout, CancellationToken.None);
+        if (outcome == WriteOutcome.Written)
+        {
+            EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition);
+        }
+        else
+        {
+            EffectsLog.LeaseNotReleased(loop.Logger, GetLogLevel(outcome), outcome.Describe());
+        }
+
+        // A key with this node's name remains if its lease may belong to another agent.
+        var isKeyLeft = dcs.Latest is DcsReading.Available { Cluster: var cluster } && cluster.LeaderName == view.Self;
+        if (outcome == WriteOutcome.Unknown || isKeyLeft)
+        {
+            // Back off, because the same rule may fire again immediately.
+            await Task.Delay(RetryDelay, loop.Clock);
+        }
+
+        loop.Node.ApplyAndWake(
+            new LockReleased(
+                IsConfirmed: outcome is WriteOutcome.Written or WriteOutcome.Conflict,
+                release.AbstainFor,
+                view.LeaseExpiry,
+                Now
+            )
+        );
+    }
+
+    /// <summary>Starts a write whose result the next decision depends on.</summary>
+    private void StartWrite(string record, Func<Task<WriteOutcome>> write)
+    {
+        loop.Node.Apply(new LeaseRequestSent(DcsRequest.WritingRecord));
+        loop.Background.Track(WriteRecordAsync(record, write));
+    }
+
+    private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)
+    {
+        // Use EvaluateAsync because it does not back off after an exception. A long backoff would be dangerous, because
+        // the lease is not renewed while this write is pending.
+        var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
+        LogIfNotWritten(record, outcome);
+        if (outcome != WriteOutcome.Written)
+        {
+            // Back off, because the same rule will fire again immediately.
+            await Task.Delay(RetryDelay, loop.Clock);
+        }
+
+        loop.Node.ApplyAndWake(new RecordWriteCompleted());
+    }
+
+    /// <summary>
+    /// Returns the log level for a failed write. A conflict is normal when several members compete, as they do for the
+    /// initialize key.
+    /// </summary>
+    private static LogLevel GetLogLevel(WriteOutcome outcome) =>
+        outcome == WriteOutcome.Conflict ? LogLevel.Information : LogLevel.Warning;
+
+    private void LogIfNotWritten(string record, WriteOutcome outcome)
+    {
+        if (outcome != WriteOutcome.Written)
+        {
+            EffectsLog.RecordNotWritten(loop.Logger, GetLogLevel(outcome), record, outcome.Describe());
+        }
+    }
+
+    private void LogLeaseResult(NodeView view, DcsRequest request, LeaseResult result, Instant now)
+    {
+        switch (result.Outcome)
+        {
+            case LeaseOutcome.Held
+                when request != DcsRequest.Renewing
+                    || view.State.Leadership.Authority is not WriteAuthority.Lease
+                    || view.State.Leadership.IsRenewalUnconfirmed:
+                EffectsLog.LeaseHeld(
+                    loop.Logger,
+                    result.GuaranteedFor.TotalSeconds,
+                    (now - result.SentAt).TotalSeconds
+                );
+                break;
+            case LeaseOutcome.NotHeld:
+                // Losing an election to another candidate is normal.
+                var level = request == DcsRequest.Acquiring ? LogLevel.Information : LogLevel.Warning;
+                EffectsLog.LeaseNotHeld(loop.Logger, level, result.Detail);
+                break;
+            case LeaseOutcome.Unknown:
+                // In failsafe mode, every renewal fails until the outage ends.
+                var isExpected = view.State.Leadership.Authority is WriteAuthority.FailsafePromises;
+                EffectsLog.LeaseUnknown(loop.Logger, isExpected ? LogLevel.Debug : LogLevel.Warning, result.Detail);
+                break;
+        }
+    }
+}

@@ -1,0 +1,236 @@
+using System.Diagnostics;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.Rules.WriteFaults;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Promotion;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Fencing;
+using HaAgent.Runtime.Ports;
+
+namespace HaAgent.Runtime.Effects;
+
+/// <summary>Executes decisions by dispatching each one to its handler.</summary>
+internal sealed class DecisionExecutor(
+    EffectHandlers handlers,
+    FenceEscalation fenceEscalation,
+    ISettingsSource settings,
+    LoopServices loop
+)
+{
+    private static readonly TimeSpan FaultyCheckpointTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// Starts executing a decision and returns without waiting. The result arrives later as an event that wakes the
+    /// event loop.
+    /// </summary>
+    public void Execute(NodeView view, Decision decision)
+    {
+        handlers.Failsafe.DeleteObsoletePromise(view.State);
+        switch (decision)
+        {
+            case Decision.Wait:
+                break;
+            case Decision.PollPeers poll:
+                handlers.Peers.Start(view, poll.Peers, poll.Timeout);
+                break;
+            case Decision.RequestFailsafe request:
+                handlers.Failsafe.RequestPromises(view, request);
+                break;
+            case Decision.StartJob start:
+                StartJob(start);
+                break;
+            case Decision.CancelJob cancel:
+                handlers.Jobs.Cancel(cancel.JobId);
+                break;
+            case Decision.RespondToPermissionRequest permission:
+                handlers.Jobs.RespondToPermissionRequest(permission.JobId, permission.IsGranted);
+                break;
+            case Decision.Fence fence:
+                Fence(view, fence);
+                break;
+            case Decision.KillServer:
+                KillServer(view);
+                break;
+            case Decision.ResolveScheduledRestart schedule:
+                ResolveScheduledRestart(view, schedule);
+                break;
+            case Decision.AdmitRequest admit:
+                handlers.Requests.Admit(view, admit.RequestId);
+                break;
+            case Decision.RejectRequest rejection:
+                handlers.Requests.Reject(rejection);
+                break;
+            case Decision.Exit exit:
+                Exit(view, exit);
+                break;
+            default:
+                SendDcsRequest(view, decision);
+                break;
+        }
+    }
+
+    private void SendDcsRequest(NodeView view, Decision decision)
+    {
+        var dcs = handlers.Dcs;
+        switch (decision)
+        {
+            case Decision.RenewLease renew:
+                dcs.Renew(view, renew.MayCreate);
+                break;
+            case Decision.AcquireLock acquire:
+                loop.Node.Apply(new LockAttemptStarted(acquire.Origin));
+                dcs.Acquire(view);
+                break;
+            case Decision.ReclaimLock reclaim:
+                dcs.Reclaim(view, reclaim.ExpectedVersion);
+                break;
+            case Decision.CreateFirstLock:
+                dcs.CreateFirstLock(view);
+                break;
+            case Decision.ReleaseLock release:
+                dcs.Release(view, release);
+                break;
+            case Decision.CreateInitializeKey:
+                dcs.CreateInitialize(view);
+                break;
+            case Decision.WriteInitializeKey write:
+                dcs.WriteInitialize(view, write);
+                break;
+            case Decision.DeleteInitializeKey:
+                dcs.DeleteInitialize(view);
+                break;
+            case Decision.DeleteLeaderKey delete:
+                dcs.DeleteLeader(view, delete.Version);
+                break;
+            case Decision.WriteConfig write:
+                dcs.WriteConfig(view, write, settings.DynamicJson);
+                break;
+            case Decision.ClearFailoverRequest clear:
+                dcs.ClearFailover(view, clear);
+                break;
+            case Decision.ReserveTimeline reserve:
+                dcs.ReserveTimeline(view, reserve.Next);
+                break;
+            case Decision.SetSwitchoverCandidate setCandidate:
+                dcs.SetCandidate(view, setCandidate.Candidate);
+                break;
+            case Decision.StartScheduledSwitchover:
+                dcs.StartScheduledSwitchover(view);
+                break;
+            default:
+                throw new UnreachableException();
+        }
+    }
+
+    private void StartJob(Decision.StartJob start)
+    {
+        if (start.NewOperation is { } operation)
+        {
+            loop.Node.Apply(new OperationStarted(operation));
+        }
+
+        handlers.Jobs.Start(start.Job);
+    }
+
+    private void ResolveScheduledRestart(NodeView view, Decision.ResolveScheduledRestart schedule)
+    {
+        loop.Node.Apply(new RestartScheduled(Plan: null));
+        if (schedule.Restart)
+        {
+            loop.Node.Apply(
+                new OperationStarted(Restart.Create(view, requestId: 0, view.State.ScheduledRestart?.Timeout))
+            );
+        }
+    }
+
+    private void KillServer(NodeView view)
+    {
+        if (view.Job is { Spec: JobSpec.StopForHandover })
+        {
+            loop.Node.Apply(new StepDownStarted(view.At));
+        }
+
+        loop.Node.Apply(new HungServerKilled(view.At));
+        fenceEscalation.Kill();
+    }
+
+    private void Fence(NodeView view, Decision.Fence fence)
+    {
+        if (view.Job is { } job)
+        {
+            handlers.Jobs.Cancel(job.Id);
+        }
+
+        var hasStartTimedOut = fence.Reason.Id == ReasonId.StartTimedOut;
+        var isSteppingDown = fence.Reason.Id == ReasonId.WriteFaultTimedOut;
+        if (isSteppingDown)
+        {
+            loop.Node.Apply(new StepDownStarted(view.At));
+        }
+
+        var hasWriteFault = isSteppingDown || fence.Reason.Id == ReasonId.RestartingHungServer;
+        if (hasWriteFault && view.State.WriteHealth.Fault.IsProcessHang())
+        {
+            loop.Node.Apply(new HungServerFenced(view.At, StepDownPolicy.CountRecurrences(view)));
+        }
+
+        // After a start timeout, a write fault, a stalled promotion, or a lease that is about to expire, the lease can
+        // still be renewed and reused. In all other cases the lease must not be reused.
+        var mayKeepLease =
+            hasStartTimedOut
+            || hasWriteFault
+            || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
+        if (fence.Reason.Id == ReasonId.PromotionStalled)
+        {
+            loop.Node.Apply(new PromotionStalled());
+        }
+
+        loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
+        loop.Background.Track(FenceAsync(view, fence, mayKeepLease));
+    }
+
+    private async Task FenceAsync(NodeView view, Decision.Fence fence, bool mayKeepLease)
+    {
+        // The lock is released only after fencing, so do not wait long for a checkpoint on a faulty disk.
+        TimeSpan? checkpointTimeout = view.State.WriteHealth.HasFault ? FaultyCheckpointTimeout : null;
+        await fenceEscalation.RunAsync(fence.Deadline, CancellationToken.None, checkpointTimeout);
+        loop.Node.ApplyAndWake(new FenceEnded(IsCausedByDcsOutage(view, fence), mayKeepLease, Instant.Now(loop.Clock)));
+    }
+
+    private static bool IsCausedByDcsOutage(NodeView view, Decision.Fence fence)
+    {
+        // If the DCS guarantees less than ttl, the fence can be due before a read of the DCS has timed out.
+        var hasShortGuarantee = view.LeaseTerms.GetGuarantee(view.Settings.Ttl) < view.Settings.Ttl;
+        return view.IsDcsUnavailable() || (hasShortGuarantee && fence.Reason.Id == ReasonId.LeaseAboutToExpire);
+    }
+
+    private void Exit(NodeView view, Decision.Exit exit)
+    {
+        var text = ReasonText.Render(view.Self, exit.Reason, view.At, view.Settings.Pause);
+        if (exit.StopFirst && !view.State.IsShutdownRequested)
+        {
+            loop.Node.PendingExitCode = exit.Code;
+            loop.Node.ApplyAndWake(new ShutdownStarted());
+        }
+        else
+        {
+            loop.Node.ExitCode = Math.Max(exit.Code, loop.Node.PendingExitCode);
+        }
+
+        if (exit.Code != 0)
+        {
+            EffectsLog.ExitingWithError(loop.Logger, exit.Code, text, exit.Reason.Id);
+        }
+        else
+        {
+            // If an error caused this shutdown, that error was already logged before the server was stopped.
+            EffectsLog.Exiting(loop.Logger, loop.Node.PendingExitCode, text, exit.Reason.Id);
+        }
+    }
+}

@@ -1,0 +1,10 @@
+namespace HaAgent.Runtime.Effects;
+
+/// <summary>The components that execute the different kinds of decision.</summary>
+internal sealed record EffectHandlers(
+    DcsEffects Dcs,
+    RequestEffects Requests,
+    FailsafeEffects Failsafe,
+    JobRunner Jobs,
+    PeerPoller Peers
+);

@@ -1,0 +1,232 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
+
+namespace HaAgent.Runtime.Effects;
+
+/// <summary>
+/// Executes or rejects operator requests as the rules decide, and responds when each request has finished.
+/// </summary>
+internal sealed class RequestEffects(
+    IDcs dcs,
+    ISettingsSource settings,
+    RequestQueue queue,
+    FailsafeEffects failsafe,
+    JobRunner jobs,
+    LoopServices loop
+)
+{
+    private static readonly TimeSpan LeaderChangeTimeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>
+    /// The requests that were written to <c>/failover</c> and have not finished. Each maps to the member that was the
+    /// leader when the request was admitted.
+    /// </summary>
+    private readonly Dictionary<PendingRequest, NodeName> _leaderChangeRequests = [];
+
+    /// <summary>The unfinished requests whose job was aborted, each with the reason for its response.</summary>
+    private readonly Dictionary<PendingRequest, string> _abortDetails = [];
+
+    public void Admit(NodeView view, long id)
+    {
+        // Skip a request that the client has withdrawn: that client expects nothing to happen.
+        if (FindPending(id) is { } pending && pending.Admit())
+        {
+            loop.Background.Track(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
+        }
+    }
+
+    public void Reject(Decision.RejectRequest rejection) =>
+        FindPending(rejection.RequestId)?.Reject(rejection.Outcome, rejection.Text);
+
+    /// <summary>Responds to the request that started the job, if any.</summary>
+    public void OnJobEnded(JobSpec job, JobResult result)
+    {
+        if (job is JobSpec.CheckPromotion check)
+        {
+            var (outcome, text) = PromotionCheck.ToResponse(result);
+            FindPending(check.RequestId)?.Finish(outcome, text);
+        }
+
+        if (result is JobResult.Aborted { PassedOver.IsEmpty: true } aborted)
+        {
+            IEnumerable<PendingRequest> requests =
+                job is JobSpec.StopForRestart
+                    ? queue.GetPending().Where(IsAdmittedRestart)
+                    : _leaderChangeRequests.Keys;
+            foreach (var pending in requests)
+            {
+                _abortDetails[pending] = aborted.Detail;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Responds to restart, switchover and failover requests that have finished or timed out. Called in each iteration
+    /// of the HA loop.
+    /// </summary>
+    public void CompleteFinishedRequests(NodeView view)
+    {
+        CompleteRestarts(view);
+        foreach (var (pending, leader) in _leaderChangeRequests)
+        {
+            if (
+                view.Cluster is { } cluster
+                && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (outcome, text)
+            )
+            {
+                _leaderChangeRequests.Remove(pending);
+                Finish(pending, outcome, text);
+            }
+            else if (view.At - pending.ReceivedAt > LeaderChangeTimeout)
+            {
+                // The client has timed out by now, so stop tracking the request.
+                _leaderChangeRequests.Remove(pending);
+                Finish(pending, RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
+            }
+        }
+    }
+
+    /// <summary>Executes an admitted request. The response texts in this method are Patroni's wording.</summary>
+    private async Task ExecuteAsync(NodeView view, PendingRequest pending)
+    {
+        switch (pending.Request)
+        {
+            case OperatorRequest.Reload:
+                settings.ReloadLocal();
+                pending.Finish(RequestOutcome.Scheduled, "reload scheduled");
+                break;
+            case OperatorRequest.Switchover { At: { } at } scheduled:
+                var record = FailoverRecord.Write(scheduled.Leader, scheduled.Candidate, at, scheduled.AllowSlotLoss);
+                await ScheduleSwitchoverAsync(view, pending, record);
+                break;
+            case OperatorRequest.Switchover switchover:
+                await RequestLeaderChangeAsync(
+                    view,
+                    pending,
+                    switchover.Leader,
+                    switchover.Candidate,
+                    switchover.AllowSlotLoss
+                );
+                break;
+            case OperatorRequest.Restart restart:
+                loop.Node.Apply(new OperationStarted(Restart.Create(view, pending.Id, restart.Timeout)));
+                break;
+            case OperatorRequest.ScheduleRestart schedule:
+                loop.Node.Apply(
+                    new RestartScheduled(schedule.Plan with { PostmasterStart = view.Sql()?.PostmasterStartTime })
+                );
+                pending.Finish(RequestOutcome.Scheduled, "Restart scheduled");
+                break;
+            case OperatorRequest.CancelRestart:
+                loop.Node.Apply(new RestartScheduled(Plan: null));
+                pending.Finish(RequestOutcome.Done, "scheduled restart deleted");
+                break;
+            case OperatorRequest.Reinitialize reinit:
+                loop.Node.Apply(new OperationStarted(new Reinitialization(reinit.FromLeader)));
+                pending.Finish(RequestOutcome.Done, "reinitialize started");
+                break;
+            case OperatorRequest.CheckPromotion:
+                // Only a standby leader admits this request, so there is a remote primary.
+                jobs.Start(new JobSpec.CheckPromotion(view.GetRemotePrimary()!, pending.Id));
+                break;
+            case OperatorRequest.Failsafe failsafeRequest:
+                failsafe.GivePromise(pending, failsafeRequest);
+                break;
+            case OperatorRequest.Failover failover:
+                await RequestLeaderChangeAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Responds to the restart requests that have finished. A restart request has no timeout, because a shutdown can
+    /// take arbitrarily long.
+    /// </summary>
+    private void CompleteRestarts(NodeView view)
+    {
+        foreach (var pending in queue.GetPending())
+        {
+            if (IsAdmittedRestart(pending) && (view.State.Operation as Restart)?.RequestId != pending.Id)
+            {
+                var restartOutcome =
+                    view.State.LastOperation is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
+                        ? ended
+                        : RestartOutcome.Failed;
+                var (outcome, text) = RequestResults.ForRestart(restartOutcome);
+                Finish(pending, outcome, text);
+            }
+        }
+    }
+
+    private static bool IsAdmittedRestart(PendingRequest pending) =>
+        pending is { IsAdmitted: true, Request: OperatorRequest.Restart };
+
+    private void Finish(PendingRequest pending, RequestOutcome outcome, string text) =>
+        pending.Finish(outcome, _abortDetails.Remove(pending, out var detail) ? $"{text}: {detail}" : text);
+
+    private async Task ScheduleSwitchoverAsync(NodeView view, PendingRequest pending, string value)
+    {
+        var outcome = await WriteFailoverKeyAsync(view, value);
+        pending.Finish(
+            outcome == WriteOutcome.Written ? RequestOutcome.Scheduled : RequestOutcome.Failed,
+            outcome == WriteOutcome.Written ? "Switchover scheduled" : DescribeFailure(outcome)
+        );
+    }
+
+    private async Task RequestLeaderChangeAsync(
+        NodeView view,
+        PendingRequest pending,
+        NodeName leader,
+        NodeName candidate,
+        bool allowSlotLoss
+    )
+    {
+        var outcome = await WriteFailoverKeyAsync(
+            view,
+            FailoverRecord.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
+        );
+        if (outcome == WriteOutcome.Written)
+        {
+            _leaderChangeRequests[pending] = view.Cluster?.LeaderName ?? NodeName.None;
+        }
+        else
+        {
+            pending.Finish(RequestOutcome.Failed, DescribeFailure(outcome));
+        }
+
+        loop.Node.Wake();
+    }
+
+    /// <summary>
+    /// Writes <c>/failover</c> only if the key is unchanged since the request was admitted. Another member may have
+    /// admitted a request at the same time.
+    /// </summary>
+    private Task<WriteOutcome> WriteFailoverKeyAsync(NodeView view, string value) =>
+        dcs.WriteAsync(
+            DcsRecord.Failover,
+            value,
+            view.Cluster?.Failover.Version,
+            view.At + view.Settings.RetryTimeout,
+            CancellationToken.None
+        );
+
+    /// <summary>
+    /// Returns the error text for a failed write. An unconfirmed write may have succeeded, in which case the request
+    /// will still be executed.
+    /// </summary>
+    private static string DescribeFailure(WriteOutcome outcome) =>
+        outcome == WriteOutcome.Conflict
+            ? "another switchover or failover already in progress"
+            : "The DCS did not confirm the request, but it may still be executed. Check GET /cluster before retrying";
+
+    private PendingRequest? FindPending(long id) => Array.Find(queue.GetPending(), pending => pending.Id == id);
+}

@@ -1,0 +1,127 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Server;
+using HaAgent.Core.State.WriteFaults;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Threading;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.Effects;
+
+/// <summary>
+/// Runs the write probe at intervals and reports its results as events. The HA loop never waits for the probe.
+/// </summary>
+/// <param name="getView">Returns the view of the HA loop's last iteration, or null before the first one.</param>
+/// <param name="alarmClock">The clock for the intervals. Its timers do not use the thread pool.</param>
+internal sealed partial class WriteProber(
+    IPostgresServer postgres,
+    Func<NodeView?> getView,
+    TimeProvider alarmClock,
+    LoopServices loop
+)
+{
+    private const string Activity = "the write probe";
+
+    /// <summary>The longest interval on the leader, which bounds the delay before a fault is reported.</summary>
+    private static readonly TimeSpan MaxLeaderInterval = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan MaxReplicaInterval = TimeSpan.FromSeconds(10);
+
+    private WriteFault _loggedFault;
+
+    private Instant Now => Instant.Now(loop.Clock);
+
+    /// <summary>Probes until the agent exits.</summary>
+    public async Task RunAsync()
+    {
+        var lastRoundAt = Now;
+        while (loop.Node.ExitCode is null)
+        {
+            var delay = WriteHealth.RoundTime;
+            if (getView() is { } view)
+            {
+                if (Now >= lastRoundAt + GetInterval(view, view.HasValidAuthority()))
+                {
+                    lastRoundAt = Now;
+                    await ProbeAsync(view);
+                }
+
+                // Wake up at the leader's interval in any case, because this node may become the leader.
+                var nextRoundAt = lastRoundAt + GetInterval(view, view.HasValidAuthority());
+                delay = Instant.Min(nextRoundAt, Now + GetInterval(view, isLeader: true)) - Now;
+            }
+
+            // Round up, because a timer has a resolution of one millisecond.
+            delay = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(delay.TotalMilliseconds)));
+            await new WakeUp().SleepAsync(alarmClock, Now + delay);
+        }
+    }
+
+    private TimeSpan GetInterval(NodeView view, bool isLeader)
+    {
+        // Health checks fail while the leader's server rejects connections, so notice the end of that state quickly.
+        if (loop.Node.State.WriteHealth.FailingFor > TimeSpan.Zero || (isLeader && view.IsStartingUp()))
+        {
+            return WriteHealth.RoundTime;
+        }
+
+        var timeout = view.Settings.UnwritableTimeout;
+        var (interval, maximum) = isLeader ? (timeout / 10, MaxLeaderInterval) : (timeout / 4, MaxReplicaInterval);
+        return TimeSpan.FromTicks(Math.Clamp(interval.Ticks, WriteHealth.RoundTime.Ticks, maximum.Ticks));
+    }
+
+    private async Task ProbeAsync(NodeView view)
+    {
+        // Leave the disk of a stopped replica alone, so that an operator can unmount it.
+        var before = loop.Node.State.WriteHealth;
+        var isNeeded = view.IsRunning() || view.HasLease() || before.HasFault;
+        var result =
+            isNeeded && view.State.Operation is not { CreatesCluster: true }
+                ? await loop.Faults.EvaluateAsync(
+                    Activity,
+                    () => postgres.ProbeWritesAsync(Now + WriteHealth.RoundTime),
+                    fallback: default
+                )
+                : default;
+        if (result.Server == WriteFault.ShuttingDown && IsStoppedByAgent(getView() ?? view))
+        {
+            result = result with { Server = WriteFault.None };
+        }
+
+        if (result == default && before.FailingFor == TimeSpan.Zero && _loggedFault == WriteFault.None)
+        {
+            return;
+        }
+
+        loop.Node.ApplyAndWake(new WritesProbed(result));
+        LogChange(loop.Node.State.WriteHealth.Fault);
+    }
+
+    private static bool IsStoppedByAgent(NodeView view) =>
+        view.Job is { Spec.StopsServer: true } || view.State.Server.IsBeingFenced || view.IsExitingForHandover();
+
+    private void LogChange(WriteFault fault)
+    {
+        if (fault == _loggedFault)
+        {
+            return;
+        }
+
+        _loggedFault = fault;
+        if (fault == WriteFault.None)
+        {
+            FaultEnded(loop.Logger);
+        }
+        else
+        {
+            FaultBegan(loop.Logger, loop.Node.State.WriteHealth.Description);
+        }
+    }
+
+    [LoggerMessage(EventId = 2701, Level = LogLevel.Error, Message = "The write probe fails: {Fault}")]
+    private static partial void FaultBegan(ILogger logger, string fault);
+
+    [LoggerMessage(EventId = 2702, Level = LogLevel.Information, Message = "The write probe no longer fails")]
+    private static partial void FaultEnded(ILogger logger);
+}

@@ -1,0 +1,157 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Runtime.Housekeeping;
+
+/// <summary>
+/// Decides which callback is due by comparing the server's state with the state last reported to callbacks.
+/// </summary>
+internal static class CallbackPlanner
+{
+    /// <summary>Determines which callback, if any, is due in the given view.</summary>
+    /// <returns>The server state to remember as reported, and the callback to run, if any.</returns>
+    public static (CallbackState? Reported, Callback? Callback) Plan(NodeView view)
+    {
+        var reported = view.State.Housekeeping.Callbacks is { } previous
+            ? previous with
+            {
+                IsRestarting = IsRestartInProgress(view, previous),
+            }
+            : null;
+
+        // The role is not known until the bootstrap has created the first leader lock.
+        if (view.State.Operation is Bootstrap || view.State.Leadership.PendingDcsRequest == DcsRequest.ForceAcquiring)
+        {
+            return (reported, null);
+        }
+
+        // If the lease guard stopped the primary before this agent started, the previous agent had hung or crashed and
+        // could not report the stop. Assume that the callback scripts still consider this host the primary, because
+        // they may have left a virtual IP address here.
+        reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
+        if (view.Sql() is { } sql && view.Postgres.Process is ServerProcess.Running { Pid: var pid })
+        {
+            if (sql.InRecovery)
+            {
+                return PlanForRunningServer(
+                    reported,
+                    IsStandbyLeader(view, reported) ? PostgresRole.StandbyLeader : PostgresRole.Replica,
+                    pid
+                );
+            }
+
+            // Callbacks move virtual IP addresses to the primary. A primary without write authority is about to be
+            // fenced, so do not report it.
+            return view.HasValidAuthority()
+                ? PlanForRunningServer(reported, PostgresRole.Primary, pid)
+                : (reported, null);
+        }
+
+        // Report a killed server as stopped even if it cannot exit, so that the scripts remove its virtual IP address.
+        var isBlockedAfterKill = view.IsKilled() && !view.State.Server.IsBeingFenced && !view.HasLease();
+        return reported is null or { Pid: 0 } || (view.IsRunning() && !isBlockedAfterKill)
+            ? (reported, null)
+            : PlanForStoppedServer(view, reported);
+    }
+
+    /// <summary>
+    /// Returns the <c>on_reload</c> callback, or null if the reload was part of a start or a role change.
+    /// </summary>
+    /// <param name="before">The configuration that was applied before the reload.</param>
+    public static Callback? PlanReload(
+        AppliedConfiguration? before,
+        AppliedConfiguration applied,
+        CallbackState? reported
+    )
+    {
+        if (before?.Pid != applied.Pid || reported?.Pid != applied.Pid)
+        {
+            return null;
+        }
+
+        var isRoleChange = before.AsPrimary != applied.AsPrimary || FollowsRemote(before) != FollowsRemote(applied);
+        return isRoleChange ? null : new Callback(CallbackKind.OnReload, reported.Role);
+
+        static bool FollowsRemote(AppliedConfiguration configuration) => configuration.Follow?.Remote is not null;
+    }
+
+    /// <summary>Returns whether the callbacks must regard this standby as the standby leader.</summary>
+    /// <remarks>
+    /// A standby leader becomes a replica only when it releases the lock or another member takes the lock. It keeps its
+    /// role while it waits for its promotion, while the agent shuts down, and while the DCS is unavailable.
+    /// </remarks>
+    private static bool IsStandbyLeader(NodeView view, CallbackState? reported)
+    {
+        if (reported?.Role != PostgresRole.StandbyLeader)
+        {
+            return !view.IsDcsUnavailable() && view.IsStandbyLeader();
+        }
+
+        if (view.IsDcsUnavailable() || view.HasLeaderKey() || view.State.IsShutdownRequested)
+        {
+            return true;
+        }
+
+        var hasReleasedLock = view.At < view.State.Leadership.AbstainUntil;
+        return view.IsLeaderless() && !hasReleasedLock;
+    }
+
+    private static (CallbackState? Reported, Callback? Callback) PlanForRunningServer(
+        CallbackState? reported,
+        PostgresRole role,
+        int pid
+    )
+    {
+        if (reported?.Role == role && reported.Pid == pid)
+        {
+            return (reported, null);
+        }
+
+        var kind = reported switch
+        {
+            not null when reported.Role != role => CallbackKind.OnRoleChange,
+            { IsRestarting: true } => CallbackKind.OnRestart,
+            _ => CallbackKind.OnStart,
+        };
+        return (new CallbackState(role, pid), new Callback(kind, role));
+    }
+
+    private static (CallbackState? Reported, Callback? Callback) PlanForStoppedServer(
+        NodeView view,
+        CallbackState reported
+    )
+    {
+        if (reported.IsRestarting)
+        {
+            return (reported, null);
+        }
+
+        if (view.State.Server.IsStopExpected || view.Guard.HasFired)
+        {
+            return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
+        }
+
+        // A crashed leader may restart in a moment. Do not report a demotion until this node has lost the leader lock.
+        var wasLeader = reported.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
+        var hasLostLock = wasLeader && !view.HasLease();
+        return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
+            ? (
+                new CallbackState(PostgresRole.Demoted, 0),
+                new Callback(CallbackKind.OnRoleChange, PostgresRole.Demoted)
+            )
+            : (reported, null);
+    }
+
+    private static bool IsRestartInProgress(NodeView view, CallbackState reported) =>
+        view.State.Operation is Restart
+        || (
+            reported.IsRestarting
+            && view.Postgres.Process is ServerProcess.Running { Pid: var pid }
+            && pid != reported.Pid
+        );
+}

@@ -1,0 +1,370 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+
+namespace HaAgent.Runtime.Housekeeping;
+
+/// <summary>
+/// Maintains the permanent logical slots. On the primary, the manager creates the slots. On a replica, it advances the
+/// local copies of the slots, and determines which copies are missing and which would be usable after a promotion. On
+/// every node, it starts the check for slots that may fill the disk.
+/// </summary>
+/// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
+internal sealed class LogicalSlotManager(
+    IPostgresServer postgres,
+    RecreatedSlotReporter recreatedSlotReporter,
+    LoopServices loop
+)
+{
+    private const string Activity = "the maintenance of logical slots";
+
+    private readonly SlotCopyVerifier _verifier = new();
+    private readonly SlotSpaceMonitor _spaceMonitor = new(postgres, loop);
+    private readonly SortedSet<string> _copiesLackingWal = new(StringComparer.Ordinal);
+    private readonly List<string> _failedCopies = [];
+    private (int Pid, bool InRecovery, bool FollowsPrimary, string SlotNames) _lastState;
+    private bool _isBusy;
+    private string _lastProblems = "";
+    private string _lastNameConflicts = "";
+
+    /// <summary>
+    /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start, a role change or the
+    /// addition of a slot. No round starts while the previous round is running or slots cannot be changed. The disk
+    /// space check and the reminders about lost slots run whether or not a round starts.
+    /// </summary>
+    public void Start(NodeView view)
+    {
+        _spaceMonitor.Start(view);
+        recreatedSlotReporter.Remind(view);
+        if (
+            _isBusy
+            || !SlotsTask.CanChangeSlots(view)
+            || view.Sql() is not { } sql
+            || view.Postgres.Process is not ServerProcess.Running { Pid: var pid }
+        )
+        {
+            return;
+        }
+
+        var state = (pid, sql.InRecovery, view.IsLeaderRunningPrimary(), ListAvailableSlots(view, sql));
+        if (!view.IsTick && state == _lastState)
+        {
+            return;
+        }
+
+        _lastState = state;
+        if (view.Cluster is not { } cluster || FailsafePolicy.UsesFailsafeSlotPositions(view))
+        {
+            var advances = sql.InRecovery
+                ? GetAdvances(sql, view.Settings.PermanentSlots, view.State.Failsafe.SlotPositions)
+                : [];
+            StartRound(view, wanted: [], advances, leader: null);
+            return;
+        }
+
+        LogNameConflicts(view, cluster);
+        ImmutableArray<PermanentSlot> wanted = [.. WantedSlots.GetLogical(view, sql, cluster)];
+        if (!sql.InRecovery)
+        {
+            if (_verifier.ResetAfterPromotion() is { Length: > 0 } unsafeSlots)
+            {
+                SlotLog.MaybeUnsafe(loop.Logger, unsafeSlots);
+            }
+        }
+        else
+        {
+            var copies = sql.Slots.Where(slot =>
+                slot is { IsLost: false, IsFailover: false } && wanted.Any(slot.Matches)
+            );
+            _verifier.Update(pid, copies);
+        }
+
+        var changes = GetChanges(view, sql, cluster).AddRange(GetDropsAfterPromotion(view, sql));
+        var leader =
+            sql.InRecovery
+            && view.IsLeaderRunningPrimary()
+            && (_verifier.HasUnverified || WantedSlots.GetMissingLogical(view).Any())
+                ? view.GetLeaderUpstream()
+                : null;
+        StartRound(view, wanted, changes, leader);
+    }
+
+    /// <summary>Returns the slots to create on a primary, or the copies to advance on a replica.</summary>
+    public static ImmutableArray<SlotChange> GetChanges(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        if (!sql.InRecovery)
+        {
+            if (!view.HasLeaderKey())
+            {
+                return [];
+            }
+
+            // A logical slot always has a database and a plugin.
+            return
+            [
+                .. WantedSlots
+                    .GetLogical(view, sql, cluster)
+                    .Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
+                    .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!)),
+            ];
+        }
+
+        return view.HasOtherLeader()
+            ? GetAdvances(sql, [.. WantedSlots.GetLogical(view, sql, cluster)], cluster.Status.Slots)
+            : [];
+    }
+
+    /// <summary>
+    /// Lists the configured logical slots. On a replica, the list has only those that the leader has published.
+    /// </summary>
+    private static string ListAvailableSlots(NodeView view, SqlReading.Answered sql) =>
+        string.Join(
+            ',',
+            from slot in view.Settings.PermanentSlots
+            where !slot.IsPhysical && (!sql.InRecovery || view.Cluster?.Status.Slots.ContainsKey(slot.Name) == true)
+            select slot.Name
+        );
+
+    /// <summary>Returns the changes that advance the copies to the positions of the leader's slots.</summary>
+    /// <remarks>
+    /// A copy is never advanced past the local replay LSN. Otherwise, after a promotion, the subscriber would miss the
+    /// changes between the replay LSN and the slot's position.
+    /// </remarks>
+    private static ImmutableArray<SlotChange> GetAdvances(
+        SqlReading.Answered sql,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableDictionary<string, Lsn> leaderPositions
+    ) =>
+        [
+            .. from slot in sql.Slots
+            where
+                slot is { IsPhysical: false, Active: false, IsLost: false, IsFailover: false }
+                && wanted.Any(slot.Matches)
+            let to = SlotPositions.LimitToLocalWal(sql, leaderPositions.GetValueOrDefault(slot.Name))
+            where to > slot.ConfirmedFlush
+            select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to),
+        ];
+
+    private void StartRound(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
+    {
+        if (!changes.IsEmpty || leader is not null)
+        {
+            _isBusy = true;
+            loop.Background.Track(RunAsync(() => RunRoundAsync(view, wanted, changes, leader)));
+        }
+        else
+        {
+            PublishResults(failedSlots: []);
+        }
+    }
+
+    private async Task RunAsync(Func<Task> work)
+    {
+        await loop.Faults.RunAsync(Activity, work);
+        await loop.Faults.BackOffAsync(Activity);
+        _isBusy = false;
+    }
+
+    private async Task RunRoundAsync(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
+    {
+        var (problems, failedSlots) = (new List<string>(), new List<string>());
+        if (leader is not null)
+        {
+            var (complete, fetching) = await FetchWalAsync(view, leader, problems);
+            await CompareWithLeaderAsync(view, wanted, leader, complete, problems, failedSlots);
+
+            // Skip the copies whose WAL is still being fetched. Advancing such a copy would fail, and the copy would be
+            // dropped.
+            changes =
+            [
+                .. changes.Where(change => !fetching.Contains(change.Name)),
+                .. GetRepeatedAdvances(view, complete, changes),
+            ];
+        }
+
+        if (!await recreatedSlotReporter.RecordAsync(view, changes))
+        {
+            problems.Add("the lost slots could not be recorded in the DCS, so they are not recreated yet");
+            changes = [];
+        }
+
+        if (!changes.IsEmpty)
+        {
+            var result = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
+            problems.Add(result.Detail);
+            failedSlots.AddRange(
+                changes.OfType<SlotChange.CreateLogical>().Where(_ => !result.Succeeded).Select(slot => slot.Name)
+            );
+            var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => result.Succeeded);
+            foreach (var slot in created.Where(slot => view.Cluster!.Status.Slots.ContainsKey(slot.Name)))
+            {
+                SlotLog.Recreated(loop.Logger, slot.Name);
+            }
+
+            postgres.RequestProbe();
+        }
+
+        PublishResults(failedSlots);
+        LogProblems(string.Join("; ", problems.Where(problem => problem.Length > 0)));
+    }
+
+    /// <summary>Fetches the missing WAL of the unverified copies.</summary>
+    /// <returns>
+    /// The copies that have all their WAL, and the names of the copies whose WAL is still being fetched.
+    /// </returns>
+    private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
+        NodeView view,
+        Upstream leader,
+        List<string> problems
+    )
+    {
+        var (complete, fetching) = (new List<SlotReading>(), new List<string>());
+        _failedCopies.Clear();
+        // Sql() is not null: a round starts only after a successful probe.
+        foreach (var copy in view.Sql()!.Slots.Where(slot => _verifier.IsUnverified(slot.Name)))
+        {
+            var fetch = await postgres.FetchSlotWalAsync(leader, copy.Name, CancellationToken.None);
+            if (fetch.Problem.Length > 0)
+            {
+                problems.Add($"the copy of {copy.Name} is not usable: {fetch.Problem}");
+                _failedCopies.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Complete)
+            {
+                complete.Add(copy);
+                _copiesLackingWal.Remove(copy.Name);
+            }
+            else if (fetch.State != SlotWalState.Unknown)
+            {
+                _copiesLackingWal.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Fetching)
+            {
+                fetching.Add(copy.Name);
+            }
+        }
+
+        return (complete, fetching);
+    }
+
+    private async Task CompareWithLeaderAsync(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        Upstream leader,
+        List<SlotReading> complete,
+        List<string> problems,
+        List<string> failedSlots
+    )
+    {
+        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Null only if no slot is wanted.
+        var leaderSlots = await postgres.QueryLeaderSlotsAsync(leader, physicalSlot, wanted, CancellationToken.None);
+        if (leaderSlots.Error.Length > 0)
+        {
+            problems.Add(leaderSlots.Error);
+            failedSlots.AddRange(WantedSlots.GetMissingLogical(view).Select(slot => slot.Name));
+        }
+
+        var present = view.Sql()!.Slots.Select(copy => copy.Name); // A round implies a successful probe.
+        foreach (
+            var slot in leaderSlots.Slots.Where(slot => slot.UnusableReason.Length > 0 && !present.Contains(slot.Name))
+        )
+        {
+            problems.Add($"{slot.Name} cannot be copied: {slot.UnusableReason}");
+            failedSlots.Add(slot.Name);
+        }
+
+        var copyable = leaderSlots.Slots.Where(slot => slot.UnusableReason.Length == 0).Select(slot => slot.Name);
+        loop.Node.ApplyAndWake(new SlotsCompared([.. copyable]));
+        foreach (var name in _verifier.Verify(leaderSlots, complete))
+        {
+            SlotLog.CopyVerified(loop.Logger, name);
+        }
+    }
+
+    /// <summary>For each copy that is not yet usable, returns another advance to its current position.</summary>
+    /// <remarks>
+    /// The first advance to a position moves the copy's <c>catalog_xmin</c> only part of the way. A second advance to
+    /// the same position moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, a copy would
+    /// never be verified while the slot's consumer is idle.
+    /// </remarks>
+    private IEnumerable<SlotChange> GetRepeatedAdvances(
+        NodeView view,
+        List<SlotReading> complete,
+        ImmutableArray<SlotChange> planned
+    ) =>
+        from copy in complete
+        where !_verifier.Usable.Contains(copy.Name) && !planned.Any(change => change.Name == copy.Name)
+        where !copy.Active && copy.ConfirmedFlush <= view.Sql()!.Replayed
+        select new SlotChange.AdvanceLogical(copy.Name, copy.Database!, copy.ConfirmedFlush);
+
+    /// <summary>
+    /// Returns changes that drop the copies that still lacked WAL when this node was promoted. Such a slot can never be
+    /// read. After the drop, the slot is recreated and reported as lost.
+    /// </summary>
+    private IEnumerable<SlotChange> GetDropsAfterPromotion(NodeView view, SqlReading.Answered sql)
+    {
+        _copiesLackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
+        if (!sql.InRecovery && view.IsPaused())
+        {
+            _copiesLackingWal.Clear(); // Keep the slots: during a pause, the operator may restore their WAL by hand.
+        }
+
+        return !sql.InRecovery && view.HasLeaderKey()
+            ? _copiesLackingWal.Select(name => new SlotChange.Drop(name))
+            : [];
+    }
+
+    private void PublishResults(List<string> failedSlots)
+    {
+        if (!failedSlots.SequenceEqual(loop.Node.State.Housekeeping.FailedSlots))
+        {
+            loop.Node.ApplyAndWake(new SlotCreationFailed([.. failedSlots]));
+        }
+
+        var (verified, usable) = (loop.Node.State.Housekeeping.VerifiedSlots, _verifier.Usable.ToImmutableArray());
+        var isSame = usable.SequenceEqual(verified.Names) && _failedCopies.SequenceEqual(verified.Failed);
+        if (!isSame || (!usable.IsEmpty && verified.Pid != _verifier.Pid))
+        {
+            loop.Node.ApplyAndWake(new SlotCopiesVerified(_verifier.Pid, usable) { Failed = [.. _failedCopies] });
+        }
+    }
+
+    /// <summary>Logs problems only when they change, because they may last for days.</summary>
+    private void LogProblems(string problems)
+    {
+        if (problems != _lastProblems && problems.Length > 0)
+        {
+            SlotLog.SlotsOutOfSync(loop.Logger, problems);
+        }
+
+        _lastProblems = problems;
+    }
+
+    private void LogNameConflicts(NodeView view, ClusterState cluster)
+    {
+        var conflicts = string.Join(", ", WantedSlots.GetConflictingNames(view, cluster));
+        if (conflicts != _lastNameConflicts && conflicts.Length > 0)
+        {
+            SlotLog.NameConflict(loop.Logger, conflicts);
+        }
+
+        _lastNameConflicts = conflicts;
+    }
+}

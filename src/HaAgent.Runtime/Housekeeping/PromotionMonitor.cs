@@ -1,0 +1,58 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Promotion;
+using HaAgent.Core.State.Promotion;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.Housekeeping;
+
+/// <summary>Samples the activity of recovery while a promotion is pending, and logs a delayed promotion.</summary>
+internal sealed partial class PromotionMonitor(IPostgresServer postgres, LoopServices loop)
+{
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
+
+    private bool _isSampling;
+    private string? _problem;
+
+    public void Update(NodeView view)
+    {
+        var problem = PromotionDeadline.DescribeProblem(view);
+        if (problem is not null && problem != _problem)
+        {
+            PromotionDelayed(loop.Logger, problem);
+        }
+
+        _problem = problem;
+        if (view.State.PromotionProgress.PendingSince is not null && !_isSampling)
+        {
+            _isSampling = true;
+
+            // At other times, the startup process only polls for WAL, which is activity but no progress.
+            var isRecovering = view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobSpec.Promote.IssuedPhase };
+            loop.Background.RunWithFaultBarrier("the check of the promotion", () => SampleAsync(isRecovering));
+        }
+    }
+
+    private async Task SampleAsync(bool isRecovering)
+    {
+        try
+        {
+            await Task.Delay(SampleInterval, loop.Clock);
+            if (loop.Node.State.PromotionProgress.PendingSince is not null)
+            {
+                var activity = isRecovering ? await postgres.SampleRecoveryActivityAsync() : 0;
+                loop.Node.ApplyAndWake(new RecoveryActivitySampled(activity, Instant.Now(loop.Clock)));
+            }
+        }
+        finally
+        {
+            _isSampling = false;
+        }
+    }
+
+    [LoggerMessage(EventId = 2730, Level = LogLevel.Warning, Message = "This node does not accept writes: {Problem}")]
+    private static partial void PromotionDelayed(ILogger logger, string problem);
+}

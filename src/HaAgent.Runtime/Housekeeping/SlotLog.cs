@@ -1,0 +1,78 @@
+using HaAgent.Model.Values;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.Housekeeping;
+
+/// <summary>Log messages about permanent replication slots.</summary>
+internal static partial class SlotLog
+{
+    [LoggerMessage(
+        EventId = 2090,
+        Level = LogLevel.Warning,
+        Message = "The logical replication slots do not match the slots setting, and the agent will retry: {Detail}"
+    )]
+    public static partial void SlotsOutOfSync(ILogger logger, string detail);
+
+    [LoggerMessage(
+        EventId = 2091,
+        Level = LogLevel.Warning,
+        Message = "The logical replication slot {Slot} was lost and has been recreated. "
+            + "Its consumer has missed changes and must resynchronize its tables"
+    )]
+    public static partial void Recreated(ILogger logger, string slot);
+
+    [LoggerMessage(
+        EventId = 2920,
+        Level = LogLevel.Warning,
+        Message = "The logical slot {Slot} had to be recreated on {Member} at {At}, "
+            + "and its consumer may have missed changes. "
+            + "Resynchronize the consumer, then run haagentctl acknowledge-slot"
+    )]
+    public static partial void LossUnacknowledged(ILogger logger, string slot, NodeName member, string at);
+
+    [LoggerMessage(
+        EventId = 2921,
+        Level = LogLevel.Information,
+        Message = "The logical slot {Slot} is no longer reported as recreated"
+    )]
+    public static partial void LossCleared(ILogger logger, string slot);
+
+    [LoggerMessage(
+        EventId = 2095,
+        Level = LogLevel.Warning,
+        Message = "The replication slot {Slot} retains {Kept} MB of WAL, and only {Free} MB are free on that disk. "
+            + "PostgreSQL will stop if the disk fills up. Let the slot's consumer catch up, or drop the slot"
+    )]
+    public static partial void RetainsTooMuchWal(ILogger logger, string slot, long kept, long free);
+
+    [LoggerMessage(
+        EventId = 2704,
+        Level = LogLevel.Warning,
+        Message = "The replication slot {Slot} retains {Kept} MB of WAL, and only {Free} MB are free on that disk. "
+            + "PostgreSQL will stop if the disk fills up. This replica keeps the slot for the leader in case of a "
+            + "failover, and the agent advances it. Check that this replica is streaming, or free some space"
+    )]
+    public static partial void LeaderSlotRetainsTooMuchWal(ILogger logger, string slot, long kept, long free);
+
+    [LoggerMessage(
+        EventId = 2093,
+        Level = LogLevel.Information,
+        Message = "Logical slot {Slot} is safe to be used after a failover"
+    )]
+    public static partial void CopyVerified(ILogger logger, string slot);
+
+    [LoggerMessage(
+        EventId = 2094,
+        Level = LogLevel.Warning,
+        Message = "Logical replication slots that might be unsafe to use after promote: {{{Slots}}}"
+    )]
+    public static partial void MaybeUnsafe(ILogger logger, string slots);
+
+    [LoggerMessage(
+        EventId = 2092,
+        Level = LogLevel.Error,
+        Message = "Cannot create permanent logical slots whose names conflict with member slots: {Slots}. "
+            + "Rename the logical slots in the slots setting"
+    )]
+    public static partial void NameConflict(ILogger logger, string slots);
+}

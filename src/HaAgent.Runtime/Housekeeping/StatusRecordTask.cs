@@ -1,0 +1,96 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Runtime.Housekeeping;
+
+/// <summary>
+/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per <c>loop_wait</c> if they have changed. A
+/// new logical slot is published at once, because the replicas copy only published slots.
+/// </summary>
+internal static class StatusRecordTask
+{
+    /// <summary>Keeps a failing write from being repeated in a tight loop.</summary>
+    private static readonly TimeSpan MinWriteInterval = TimeSpan.FromMilliseconds(250);
+
+    public static HousekeepingTask? GetIfDue(NodeView view)
+    {
+        var isLeaderWithoutJob = view.HasLease() && view.HasLeaderKey() && view.Job is null;
+        if (
+            !isLeaderWithoutJob
+            || view.Sql() is not { Position.IsKnown: true } sql
+            || (sql.InRecovery && !view.IsStandbyLeader())
+        )
+        {
+            return null;
+        }
+
+        var writtenAt = view.State.Housekeeping.StatusWrittenAt;
+        var isUrgent = view.At >= writtenAt + MinWriteInterval && HasUnpublishedLogicalSlot(view, sql);
+        if (!isUrgent && !MemberRecordTask.IsPeriodicWorkDue(view, writtenAt))
+        {
+            return null;
+        }
+
+        // Never publish a lower position than /status already shows for this node on the same timeline. If the position
+        // has moved backward, this primary has lost WAL, and the old value must remain as evidence.
+        var cluster = view.Cluster!; // A leader key implies that the DCS was read.
+        var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
+        var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;
+        if (isSameTimeline && cluster.Status.Flushed.GetValueOrDefault(view.Self.Value) > sql.Position)
+        {
+            return null;
+        }
+
+        var flushed = GetFlushedLsns(view, sql, cluster, isSameTimeline ? cluster.Status.Flushed : []);
+        var retained = view.State.Housekeeping.RetainedSlots.Keys;
+        var json = StatusRecord.Write(sql.Position, SlotPositions.GetPublished(view, sql), retained, timeline, flushed);
+        return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
+    }
+
+    private static bool HasUnpublishedLogicalSlot(NodeView view, SqlReading.Answered sql) =>
+        sql.Slots.Any(slot =>
+            slot is { IsPhysical: false, IsFailover: false, ConfirmedFlush.IsKnown: true }
+            && view.Settings.PermanentSlots.Any(slot.Matches)
+            && view.Cluster?.Status.Slots.ContainsKey(slot.Name) == false
+        );
+
+    /// <summary>
+    /// Returns the highest LSN that each member has flushed. An entry remains after the member disconnects.
+    /// </summary>
+    private static Dictionary<string, Lsn> GetFlushedLsns(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        IEnumerable<KeyValuePair<string, Lsn>> previous
+    )
+    {
+        var flushed = new Dictionary<string, Lsn>(previous, StringComparer.Ordinal);
+        RecordIfHigher(view.Self.Value, sql.Flushed);
+        foreach (
+            var name in cluster.Members.Where(member => member.Name != view.Self).Select(member => member.Name.Value)
+        )
+        {
+            if (
+                StandbyTrust.GetSenders(sql, name) is [var sender]
+                && StandbyTrust.FindMismatch(sql, name, view.Settings.UseSlots) is null
+            )
+            {
+                RecordIfHigher(name, Lsn.Min(sender.Flushed, sql.Flushed));
+            }
+        }
+
+        return flushed;
+
+        void RecordIfHigher(string name, Lsn position)
+        {
+            if (position.IsKnownRecordEnd && position > flushed.GetValueOrDefault(name))
+            {
+                flushed[name] = position;
+            }
+        }
+    }
+}

@@ -1,0 +1,334 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Lease;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Effects;
+using HaAgent.Runtime.Housekeeping;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.Loop;
+
+/// <summary>
+/// Runs one cycle of the HA loop. A cycle consists of iterations, each of which observes, decides and acts. It ends
+/// when the decision is to wait.
+/// </summary>
+internal sealed class Cycle(
+    HaLoopDependencies dependencies,
+    EffectHandlers handlers,
+    DecisionExecutor executor,
+    Housekeepers housekeepers,
+    StatusPublisher publisher,
+    LoopServices loop
+)
+{
+    /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
+    private const int MaxIterations = 16;
+
+    private readonly ILogger _heartbeatLogger = dependencies.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
+    private readonly PatroniLogLines _patroniLog = new(loop.Logger);
+    private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
+    private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
+    private readonly LeaderChangeReporter _leaderChanges = new(loop.Logger);
+    private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
+    private ConfigDocument? _appliedConfig;
+    private (string RuleId, ReasonId Reason) _lastLogged;
+    private bool _guardFiringLogged;
+    private bool _heartbeatDue;
+    private bool _tickDue;
+
+    /// <summary>Derives the entries of the event journal; null if none are wanted.</summary>
+    public EventDetector? Events { get; } =
+        dependencies.Events is { } sink ? new EventDetector(sink, dependencies.Identity.Scope) : null;
+
+    /// <summary>The view of the last iteration; null before the first one.</summary>
+    public NodeView? LastView { get; private set; }
+
+    /// <summary>Whether the last cycle reached the iteration limit without deciding to wait.</summary>
+    public bool HasHitIterationLimit { get; private set; }
+
+    /// <summary>
+    /// Runs iterations until the decision is to wait, the agent exits, or the iteration limit is reached.
+    /// </summary>
+    /// <param name="isTick">
+    /// Whether this cycle is a tick, the regular run that occurs once per <c>loop_wait</c>.
+    /// </param>
+    /// <returns>When to run again even if nothing changes; null to wait for the next tick.</returns>
+    public Instant? Run(bool isTick, Instant nextTick)
+    {
+        _heartbeatDue |= isTick;
+        _tickDue |= isTick;
+        HasHitIterationLimit = false;
+        var ruleIds = new List<string>(4);
+        for (var iteration = 0; iteration < MaxIterations; iteration++)
+        {
+            var view = Observe();
+            var result = Decider.Decide(view, Decider.RuleSets, loop.Faults.Report);
+            ruleIds.Add(result.RuleId);
+            loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, result, nextTick));
+            loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
+            loop.Faults.Run("the event journal", () =>
+                Events?.Update(view, result, dependencies.StatusCache.Latest?.Problem)
+            );
+            executor.Execute(view, result.Decision);
+            if (result.Decision is Decision.Wait wait)
+            {
+                StartHousekeeping(view);
+                return wait.Until;
+            }
+
+            if (loop.Node.ExitCode is not null)
+            {
+                return null;
+            }
+        }
+
+        HasHitIterationLimit = true;
+        LoopLog.DidNotSettle(loop.Logger, MaxIterations, string.Join(" ", ruleIds));
+        return Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1);
+    }
+
+    /// <summary>
+    /// Builds a view of the current state. A changed dynamic configuration is applied first, unless it is an old
+    /// version that a DCS restore brought back.
+    /// </summary>
+    public NodeView BuildView()
+    {
+        var dcs = dependencies.Dcs.Latest;
+        if (
+            dcs is DcsReading.Available { Cluster: { Config: { } config } cluster }
+            && config != _appliedConfig
+            && !loop.Node.State.IsConfigRolledBack(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
+        )
+        {
+            loop.Faults.Run("the dynamic configuration", () => ApplyDynamicConfig(config));
+        }
+
+        return new NodeView(
+            dependencies.Identity.Name,
+            Instant.Now(dependencies.Clock),
+            dcs,
+            dependencies.Postgres.Latest,
+            GetEffectiveSettings(dependencies.Settings.Current),
+            loop.Node.State,
+            handlers.Jobs.Current,
+            [
+                .. dependencies
+                    .Requests.GetPending()
+                    .Select(pending => new RequestView(
+                        pending.Id,
+                        pending.Request,
+                        pending.ReceivedAt,
+                        pending.IsAdmitted
+                    )),
+            ],
+            dependencies.Random.Next()
+        )
+        {
+            IsTick = _tickDue,
+            Scope = dependencies.Identity.Scope,
+            FloatingIp = dependencies.FloatingIp?.Latest,
+            LeaseTerms = dependencies.Dcs.LeaseTerms,
+            Guard = dependencies.Guard.Latest,
+            Pooler = dependencies.Poolers?.Latest,
+            CanPausePoolers = dependencies.Poolers is { CanPause: true },
+            Utc = dependencies.Clock.GetUtcNow(),
+        };
+    }
+
+    /// <summary>
+    /// Applies short timing (timing settings below Patroni's minimums) if it is active, and adds the tags that reflect
+    /// this node's state. A node that cannot become leader publishes <c>nofailover</c>, so that other candidates do not
+    /// wait for it.
+    /// </summary>
+    private HaSettings GetEffectiveSettings(HaSettings settings)
+    {
+        settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
+        settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
+        return
+            !settings.Tags.NoFailover
+            && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null
+            ? settings with
+            {
+                Tags = settings.Tags.WithNoFailover(),
+            }
+            : settings;
+    }
+
+    /// <summary>
+    /// Writes this node's final state to its member key, which then expires with its lease. Writes nothing if the DCS
+    /// is unavailable, if the data directory belongs to another cluster, or if another agent uses this node's name.
+    /// </summary>
+    public async Task WriteFinalStatusAsync()
+    {
+        var view = BuildView();
+        if (!view.IsDcsUnavailable() && !view.IsForeignCluster() && !view.State.IsNameTaken)
+        {
+            await dependencies.Dcs.WriteMemberAsync(
+                MemberRecordTask.BuildJson(view, dependencies.Identity),
+                Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1),
+                CancellationToken.None
+            );
+        }
+    }
+
+    private void ApplyDynamicConfig(ConfigDocument config)
+    {
+        dependencies.Settings.Accept(config);
+        _appliedConfig = config;
+    }
+
+    private void StartHousekeeping(NodeView view)
+    {
+        // Housekeeping publishes WAL positions, and those writes should follow a lease renewal rather than overlap with
+        // it. So start housekeeping only if no DCS request sent by a rule is pending.
+        if (
+            view.State.Leadership.PendingDcsRequest == DcsRequest.None
+            && housekeepers.Runner.TryStart(
+                view,
+                HousekeepingPlanner.GetDueTasks(view, dependencies.Identity, loop.Faults)
+            )
+        )
+        {
+            _tickDue = false;
+        }
+
+        loop.Faults.Run("the choice of synchronous standbys", () => housekeepers.SyncReplication.Start(view));
+        loop.Faults.Run("the check of logical slots", () => housekeepers.LogicalSlots.Start(view));
+        loop.Faults.Run("the check of the promotion", () => housekeepers.Promotion.Update(view));
+    }
+
+    private NodeView Observe()
+    {
+        var view = BuildView();
+        loop.Node.Apply(new Observed(view));
+        loop.Faults.Run("the retention of slots", () =>
+        {
+            loop.Node.Apply(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
+            loop.Node.Apply(new SlotUseObserved(view.State.Housekeeping.UnmanagedSlots.Observe(view)));
+        });
+        view = _timing.Update(
+            view with
+            {
+                State = loop.Node.State,
+                Settings = GetEffectiveSettings(dependencies.Settings.Current),
+            }
+        );
+        loop.Faults.Run("the responses to requests", () => handlers.Requests.CompleteFinishedRequests(view));
+        loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Update(view));
+        loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Update(view));
+        LastView = view;
+        return view;
+    }
+
+    private void LogDecision(NodeView view, RuleDecision result)
+    {
+        if (view.Guard.HasFired && !_guardFiringLogged)
+        {
+            LoopLog.GuardFired(loop.Logger);
+        }
+
+        _guardFiringLogged = view.Guard.HasFired;
+        _unreadable.Report(view.Cluster);
+        _leaderChanges.Report(view);
+        _stalledStartup.Report(view);
+        _patroniLog.Write(view, result.Decision);
+        var reason = result.Decision.Reason;
+        var text = ReasonText.Render(view.Self, reason, view.At, view.Settings.Pause);
+        text += reason.Facts.RawError is { Length: > 0 } error ? $" ({error})" : "";
+        if (result.Decision is Decision.Fence fence && reason.Id != ReasonId.RestartingHungServer)
+        {
+            var remaining = view.Authority is WriteAuthority.None ? TimeSpan.Zero : view.Authority.Until - view.At;
+            var within = Math.Max(0, (fence.Deadline - view.At).TotalSeconds);
+            LoopLog.Fencing(
+                loop.Logger,
+                view.Self,
+                within,
+                DescribeTimeLimit(within),
+                text,
+                result.RuleId,
+                remaining.TotalSeconds,
+                reason.Id
+            );
+        }
+        else if (IsNewDecision(result))
+        {
+            CrashLog.Write(loop.Logger, view, result.Decision);
+            LoopLog.Decided(loop.Logger, GetLevel(result.Decision), text, result.RuleId, reason.Id);
+        }
+
+        if (!IsRoutine(result))
+        {
+            _lastLogged = (result.RuleId, reason.Id);
+        }
+
+        if (_heartbeatDue && result.Decision is Decision.Wait && reason.Id is not ReasonId.DcsRequestPending)
+        {
+            _heartbeatDue = false;
+            if (view.Cluster is { } cluster)
+            {
+                LoopLog.LockOwner(_heartbeatLogger, cluster.Leader?.Name.Value ?? "None", view.Self);
+            }
+
+            LoopLog.Heartbeat(_heartbeatLogger, text, result.RuleId, reason.Id);
+        }
+    }
+
+    private static string DescribeTimeLimit(double seconds) =>
+        seconds < 0.05 ? "at once" : FormattableString.Invariant($"within {seconds:0.0} s");
+
+    /// <summary>
+    /// Returns whether the decision differs from the last logged one. Routine decisions, such as renewals, never count
+    /// as new.
+    /// </summary>
+    private bool IsNewDecision(RuleDecision result) =>
+        !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
+
+    /// <summary>
+    /// Returns the log level of a decision. If the lock is released because of a failure, a failover follows, so the
+    /// level is Warning.
+    /// </summary>
+    private static LogLevel GetLevel(Decision decision) =>
+        decision
+            is Decision.KillServer
+                or Decision.Fence
+                or Decision.ReleaseLock
+                {
+                    Reason.Id: ReasonId.FailoverAfterCrash
+                        or ReasonId.CrashHandoverConfirmed
+                        or ReasonId.SteppedDown
+                        or ReasonId.KilledProcessesRemain
+                        or ReasonId.StartFailedAsLeader
+                        or ReasonId.StartTimedOut
+                        or ReasonId.PromotionFailed
+                        or ReasonId.PrePromoteFailed
+                        or ReasonId.GuardFired
+                        or ReasonId.GuardUnavailable
+                        or ReasonId.WatchdogUnusable
+                        or ReasonId.DirectoryEmptyWhileLeading
+                        or ReasonId.DirectoryInvalidWhileLeading
+                        or ReasonId.DirectoryReplacedWhileLeading
+                }
+            ? LogLevel.Warning
+            : LogLevel.Information;
+
+    private static bool IsRoutine(RuleDecision result) =>
+        result.Decision.Reason.Id
+            is ReasonId.RenewalDue
+                or ReasonId.DcsRequestPending
+                or ReasonId.JobRunning
+                or ReasonId.HandoverAwaitsCandidate
+                or ReasonId.HandoverPollingCandidates
+                or ReasonId.WriteFaultPollingCandidates
+                or ReasonId.SteppingDown
+                or ReasonId.WaitingForPeers
+                or ReasonId.RequestingFailsafe
+                or ReasonId.FailsafeAcknowledged;
+}

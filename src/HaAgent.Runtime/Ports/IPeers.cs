@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Runtime.Ports;
+
+/// <summary>
+/// A client for the REST APIs of the other members. Network errors are reported in the results, not thrown.
+/// </summary>
+public interface IPeers
+{
+    /// <summary>Sends <c>GET /patroni</c> to all given members in parallel.</summary>
+    /// <returns>One reading per member, in the given order.</returns>
+    Task<ImmutableArray<PeerReading>> PollAsync(
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>
+    /// Sends <c>POST /failsafe</c> to all given members in parallel. The request asks each member to promise not to
+    /// become leader for a limited time, so that this node can stay primary during a DCS outage.
+    /// </summary>
+    /// <param name="body">The request body, in JSON.</param>
+    /// <returns>One response per member, in the given order.</returns>
+    Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
+        ImmutableArray<PeerAddress> peers,
+        string body,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>Sends <c>POST /wal</c> to a member, which appends the chunk to the WAL of its standby.</summary>
+    /// <param name="publicKey">The member's <see cref="HaAgent.Model.Cluster.Member.WalKey"/>.</param>
+    /// <returns>Null if the member has stored the chunk; otherwise an error message.</returns>
+    Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
+
+    /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
+    void WarmUp(ImmutableArray<PeerAddress> peers);
+}
+
+/// <summary>One member's response to <c>POST /failsafe</c>.</summary>
+/// <param name="PromisedFor">
+/// The duration of the promise, counted from the request; null if the member refused or did not respond.
+/// </param>
+/// <param name="Detail">The reason for a missing promise, for the log.</param>
+public readonly record struct FailsafeResponse(NodeName Name, TimeSpan? PromisedFor, string Detail)
+{
+    /// <summary>
+    /// The assumed duration of a Patroni member's promise. Patroni's promise lasts for its <c>ttl</c>, but the response
+    /// does not include that value, so the smallest <c>ttl</c> that Patroni allows is assumed.
+    /// </summary>
+    public static readonly TimeSpan PatroniMinimumTtl = TimeSpan.FromSeconds(20);
+
+    /// <summary>The LSN up to which the member has received WAL; unknown if the member does not report it.</summary>
+    public Lsn Position { get; init; }
+}

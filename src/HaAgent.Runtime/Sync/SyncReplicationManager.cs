@@ -1,0 +1,210 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+
+namespace HaAgent.Runtime.Sync;
+
+/// <summary>
+/// Changes <c>/sync</c> and <c>synchronous_standby_names</c> as <see cref="SyncPolicy"/> decides, one step at a time.
+/// </summary>
+/// <remarks>
+/// The manager runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be
+/// replaced, and a task that hangs must not delay the replacement.
+/// </remarks>
+internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres, LoopServices loop)
+{
+    /// <summary>The backoff after a failed step.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan ResumeInterval = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+
+    private const string Activity = "a change of the synchronous standbys";
+
+    private readonly SyncWarnings _warnings = new(loop.Logger);
+    private string? _lastError;
+    private WriteOutcome _lastWriteOutcome;
+    private Instant _nextResumeAt;
+
+    public void Start(NodeView view)
+    {
+        _warnings.Update(view);
+        if (_warnings.Shortfall != view.State.Housekeeping.StandbyShortfall)
+        {
+            loop.Node.Apply(new StandbysCounted(_warnings.Shortfall));
+        }
+
+        ResumeStalledWalSenders(view);
+        if (SyncPolicy.GetNextChange(view) is { } change)
+        {
+            _warnings.ExpectChange(view, change);
+            loop.Node.Apply(CreateStartEvent(view, change));
+            loop.Background.Track(RunStepAsync(view, change));
+        }
+    }
+
+    private void ResumeStalledWalSenders(NodeView view)
+    {
+        if (view.At < _nextResumeAt)
+        {
+            return;
+        }
+
+        foreach (var sender in FrozenWalSenders.GetStalled(view))
+        {
+            _nextResumeAt = view.At + ResumeInterval;
+            loop.Background.RunWithFaultBarrier("the check of a WAL sender", () =>
+                postgres.ResumeWalSenderAsync(sender.Pid)
+            );
+        }
+    }
+
+    private static SyncStepStarted CreateStartEvent(NodeView view, SyncPolicy.SyncChange change)
+    {
+        if (change is not SyncPolicy.SyncChange.SetStandbyNames names)
+        {
+            return new SyncStepStarted(view.Cluster?.Sync.Version);
+        }
+
+        var isPrimary = view.Sql() is { InRecovery: false };
+        return new SyncStepStarted(Overwrites: null, isPrimary ? names.Value : null);
+    }
+
+    private async Task RunStepAsync(NodeView view, SyncPolicy.SyncChange change)
+    {
+        var isSyncKeyWritten = await loop.Faults.EvaluateAsync(
+            Activity,
+            () => ApplyAsync(view, change),
+            fallback: false
+        );
+        await loop.Faults.BackOffAsync(Activity);
+
+        // Report the end of the step before requesting the probe: the next step is planned only from a probe that began
+        // after this step ended.
+        loop.Node.ApplyAndWake(new SyncStepEnded(isSyncKeyWritten, Instant.Now(loop.Clock)));
+        postgres.RequestProbe();
+        if (isSyncKeyWritten)
+        {
+            // Commits may be waiting for the next step, but a probe that finds no change does not wake the loop.
+            await loop.Faults.RunAsync("a probe of PostgreSQL", () =>
+                postgres.ProbeAsync(Instant.Now(loop.Clock) + ProbeTimeout, CancellationToken.None)
+            );
+            loop.Node.Wake();
+        }
+    }
+
+    /// <summary>Executes one step.</summary>
+    /// <returns>True if <c>/sync</c> was written.</returns>
+    private async Task<bool> ApplyAsync(NodeView view, SyncPolicy.SyncChange change)
+    {
+        var isSyncKeyWritten = false;
+        switch (change)
+        {
+            case SyncPolicy.SyncChange.WriteSyncKey sync:
+                LogSyncKeyWrite(view, sync);
+                isSyncKeyWritten = await WriteAsync(
+                    view,
+                    SyncRecord.Write(view.Self, sync.Quorum, sync.Standbys),
+                    sync.ExpectedVersion
+                );
+                break;
+            case SyncPolicy.SyncChange.ClearSyncKey clear:
+                SyncLog.Disabled(loop.Logger);
+                isSyncKeyWritten = await WriteAsync(view, value: null, clear.ExpectedVersion);
+                break;
+            case SyncPolicy.SyncChange.SetStandbyNames names:
+                var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
+                if (!result.Succeeded)
+                {
+                    if (result.Detail != _lastError)
+                    {
+                        SyncLog.StandbyNamesNotSet(loop.Logger, result.Detail);
+                    }
+
+                    await Task.Delay(RetryDelay, loop.Clock);
+                }
+
+                _lastError = result.Succeeded ? null : result.Detail;
+                break;
+        }
+
+        return isSyncKeyWritten;
+    }
+
+    private void LogSyncKeyWrite(NodeView view, SyncPolicy.SyncChange.WriteSyncKey sync)
+    {
+        var standbys = string.Join(',', sync.Standbys);
+        if (view.Cluster is { Sync.IsActive: false })
+        {
+            SyncLog.Enabled(loop.Logger);
+        }
+        else if (view.Settings.Sync.Mode == SyncMode.Quorum)
+        {
+            SyncLog.QuorumAssigned(loop.Logger, view.Self, sync.Quorum, standbys);
+        }
+        else
+        {
+            SyncLog.StatusAssigned(loop.Logger, standbys);
+        }
+    }
+
+    /// <summary>Writes <c>/sync</c>, or deletes it if <paramref name="value"/> is null.</summary>
+    /// <returns>Whether the DCS confirmed the write.</returns>
+    /// <remarks>
+    /// A request with an unknown outcome may still reach the DCS, so no further step can be planned. The same request
+    /// is therefore repeated until it has a definite outcome, after which any delayed duplicate fails its version
+    /// check. The retries also stop if this node loses the leader lock, because the DCS then rejects the write.
+    /// </remarks>
+    private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected)
+    {
+        for (var mayStillArrive = false; ; await Task.Delay(RetryDelay, loop.Clock))
+        {
+            var notAfter = Instant.Min(
+                Instant.Now(loop.Clock) + view.Settings.RetryTimeout,
+                loop.Node.State.Leadership.Authority.FenceAt
+            );
+
+            // Treat an exception as an unknown outcome, because the request may have been sent.
+            var outcome = await loop.Faults.EvaluateAsync(
+                Activity,
+                () => dcs.WriteIfLeaderAsync(DcsRecord.Sync, value, expected, notAfter, CancellationToken.None),
+                WriteOutcome.Unknown
+            );
+            LogOutcome(outcome);
+            mayStillArrive |= outcome == WriteOutcome.Unknown;
+            if (
+                outcome is WriteOutcome.Written or WriteOutcome.Conflict
+                || !mayStillArrive
+                || !loop.Node.State.Leadership.HasConfirmedAuthority
+            )
+            {
+                return outcome == WriteOutcome.Written;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Logs a failed write. A conflict is always logged. Any other failure is logged only if it differs from the
+    /// previous outcome.
+    /// </summary>
+    private void LogOutcome(WriteOutcome outcome)
+    {
+        if (outcome == WriteOutcome.Conflict)
+        {
+            SyncLog.WrittenByAnother(loop.Logger);
+        }
+        else if (outcome != WriteOutcome.Written && outcome != _lastWriteOutcome)
+        {
+            SyncLog.SyncNotWritten(loop.Logger, outcome.Describe());
+        }
+
+        _lastWriteOutcome = outcome;
+    }
+}

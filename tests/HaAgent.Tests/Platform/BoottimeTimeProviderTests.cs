@@ -1,0 +1,23 @@
+using HaAgent.Guard.Linux;
+using HaAgent.Model.Values;
+using HaAgent.Platform;
+
+namespace HaAgent.Tests.Platform;
+
+public class BoottimeTimeProviderTests
+{
+    [Fact]
+    public void UsesClockBoottime()
+    {
+        var clock = BoottimeTimeProvider.Instance;
+        var before = LinuxClock.Nanoseconds(LinuxClock.Boottime);
+        var now = Instant.Now(clock);
+        var after = LinuxClock.Nanoseconds(LinuxClock.Boottime);
+        Assert.InRange(now.Ticks, before / 100, (after / 100) + 1);
+        var uptime = double.Parse(
+            File.ReadAllText("/proc/uptime").Split(' ')[0],
+            System.Globalization.CultureInfo.InvariantCulture
+        );
+        Assert.InRange(now.Ticks / 1e7, uptime - 5, uptime + 5);
+    }
+}
