@@ -19,7 +19,7 @@ internal sealed class AgentProcessService(
 
     /// <summary>Builds the host and runs the agent until it exits.</summary>
     /// <returns>The exit code of the process.</returns>
-    /// <exception cref="HaAgent.Model.Settings.ConfigurationException">The operator must correct the configuration.</exception>
+    /// <exception cref="ConfigurationException">The operator must correct the configuration.</exception>
     public static async Task<int> RunAsync(AgentComposition agent, OperatorSignals signals, ILoggerFactory log)
     {
         // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.

@@ -48,7 +48,7 @@ public class DependencyTests
         });
 
     [Theory]
-    [InlineData("HaAgent.Model", false)]
+    [InlineData("HaAgent.Model", true)]
     [InlineData("HaAgent.Core", false)]
     [InlineData("HaAgent.Diagnostics", true)]
     [InlineData("HaAgent.Runtime", true)]
