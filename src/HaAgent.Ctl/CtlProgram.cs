@@ -23,7 +23,7 @@ internal static class CtlProgram
         var cancellationToken = host.Interrupts.Token;
         try
         {
-            return await DispatchAsync(commandLine, host, cancellationToken);
+            return await DispatchAsync(commandLine, host);
         }
         catch (UsageException usageError)
         {
@@ -45,11 +45,7 @@ internal static class CtlProgram
         }
     }
 
-    private static async Task<int> DispatchAsync(
-        string[] commandLine,
-        CtlHost host,
-        CancellationToken cancellationToken
-    )
+    private static async Task<int> DispatchAsync(string[] commandLine, CtlHost host)
     {
         var (globals, remaining) = ArgumentParser.ParseGlobalOptions(CommonOptions.Global, commandLine);
         var useColor = AnsiColor.IsEnabled(host.Terminal, host.GetVariable);
@@ -84,8 +80,8 @@ internal static class CtlProgram
             globals.GetText(CommonOptions.DcsUrl) ?? NullIfEmpty(host.GetVariable("DCS_URL")),
             globals.Has(CommonOptions.Insecure)
         );
-        using var context = new CtlContext(host, options) { Reason = ReadReason(args) };
-        await command.RunAsync(args, context, cancellationToken);
+        await using var context = new CtlContext(host, options, args) { Reason = ReadReason(args) };
+        await command.RunAsync(args, context);
         return context.ExitCode;
     }
 

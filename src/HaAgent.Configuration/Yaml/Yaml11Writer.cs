@@ -133,8 +133,8 @@ public static class Yaml11Writer
         var real = TextualForm.FormatReal(double.Parse(json, NumberStyles.Float, CultureInfo.InvariantCulture));
         return real switch
         {
-            "inf" => ".inf",
-            "-inf" => "-.inf",
+            "infinity" => ".inf",
+            "-infinity" => "-.inf",
             // Without a decimal point, YAML 1.1 would parse "1e+20" as a string.
             _ => real.Contains('.', StringComparison.Ordinal)
                 ? real

@@ -28,27 +28,24 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             Examples = [new CommandExample("acknowledge-slot batman reports", "Acknowledge the slot named reports.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        // the parser requires both
-        var (clusterName, slot) = (args.GetFirst(CommonOptions.Cluster)!, args.GetFirst(Slot)!);
-        await using var dcs = context.OpenDcs(clusterName);
-        var recreated = (await dcs.ReadAsync(cancellationToken)).RecreatedSlots;
+        var slot = args.GetFirst(Slot)!; // the parser requires this argument
+        var recreated = (await context.Dcs.ReadAsync()).RecreatedSlots;
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
-                $"Slot {slot} is not reported as recreated in cluster {clusterName}. Check with the list command."
+                $"Slot {slot} is not reported as recreated in cluster {context.ClusterName}. Check with the list command."
             );
         }
 
         var remaining = RecreatedSlotsRecord.Write(recreated.Slots.Where(other => other.Name != slot));
-        var outcome = await dcs.WriteAsync(DcsRecord.RecreatedSlots, remaining, recreated.Version, cancellationToken);
-        if (outcome != WriteOutcome.Written)
-        {
-            throw new CtlException(
-                "The DCS did not confirm the acknowledgement. Check with the list command, then try again."
-            );
-        }
+        await context.Dcs.WriteOrFailAsync(
+            DcsRecord.RecreatedSlots,
+            remaining,
+            recreated.Version,
+            "the acknowledgement"
+        );
 
         context.Terminal.WriteLine($"Success: acknowledged that slot {slot} was recreated");
     }

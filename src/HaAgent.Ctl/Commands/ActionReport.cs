@@ -1,8 +1,8 @@
-using System.Globalization;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -19,9 +19,9 @@ internal sealed class ActionReport(CtlContext context)
     /// <param name="action">The name of the action in the output, such as <c>restart</c>.</param>
     /// <param name="quiet">Whether to omit the success message.</param>
     /// <returns>Whether the request succeeded.</returns>
-    public bool Print(Member member, string action, MemberApiResult response, bool quiet = false)
+    public bool Print(Member member, string action, MemberReply response, bool quiet = false)
     {
-        var succeeded = response is MemberApiResult.Responded { StatusCode: < FirstErrorStatusCode };
+        var succeeded = response is { Status: < FirstErrorStatusCode };
         if (!succeeded || !quiet)
         {
             Print(member, action, response, succeeded ? $"Success: {action} for member {member.Name}" : null);
@@ -34,24 +34,31 @@ internal sealed class ActionReport(CtlContext context)
     /// <param name="message">
     /// The text to print if the member responded, or null to print the standard failure message.
     /// </param>
-    public void Print(Member member, string action, MemberApiResult response, string? message)
+    public void Print(Member member, string action, MemberReply response, string? message)
     {
-        context.Terminal.WriteLine(
-            response switch
-            {
-                MemberApiResult.Responded when message is not null => message,
-                MemberApiResult.Responded(var code, var body) => string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Failed: {action} for member {member.Name}, status code={code}, ({body})"
-                ),
-                MemberApiResult.Unreachable(var reason) => $"Failed: {action} for member {member.Name}, {reason}",
-                MemberApiResult.NoResponse(var reason) => $"Failed: {action} for member {member.Name}, {reason}",
-                _ => throw new System.Diagnostics.UnreachableException(),
-            }
-        );
-        if (response is not MemberApiResult.Responded)
+        context.Terminal.WriteLine(message ?? $"Failed: {action} for member {member.Name}, {response.Describe()}");
+        if (response.Status is null)
         {
             _unreachable.Add(member.Name.Value);
+        }
+    }
+
+    /// <summary>Cancels the member's scheduled restart, and prints the result.</summary>
+    /// <param name="quiet">Whether to print only a failure.</param>
+    public async Task FlushRestartAsync(Member member, bool quiet)
+    {
+        if (member.ParseRecord().GetFields("scheduled_restart").Any())
+        {
+            Print(
+                member,
+                "flush scheduled restart",
+                await context.Api.SendAsync(HttpMethod.Delete, member, "restart"),
+                quiet
+            );
+        }
+        else if (!quiet)
+        {
+            context.Terminal.WriteLine($"No scheduled restart for member {member.Name}");
         }
     }
 

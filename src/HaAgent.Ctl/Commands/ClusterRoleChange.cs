@@ -1,15 +1,12 @@
-using System.Diagnostics;
-using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -34,18 +31,16 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     /// <summary>Asks for confirmation, changes the configuration and waits until the leader has its new role.</summary>
     /// <param name="standby">The new <c>standby_cluster</c> section, or null to remove it.</param>
     /// <exception cref="CtlException">The change is not possible, or the operator declined it.</exception>
-    public async Task RunAsync(ParsedArguments args, JsonObject? standby, CancellationToken cancellationToken)
+    public async Task RunAsync(ParsedArguments args, JsonObject? standby)
     {
-        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         var leader = cluster.LeaderMember ?? throw new CtlException($"Cluster has no leader, {Noun} is not possible");
         if (leader.Role == targetRole)
         {
             throw new CtlException("Cluster is already in the required state");
         }
 
-        if (ClusterConfig.From(cluster).IsPaused)
+        if (ClusterConfig.From(cluster).Modes.IsPaused)
         {
             throw new CtlException(
                 $"Cannot change the cluster's role in maintenance mode. Run \"{context.ProgramName} resume\" first."
@@ -53,68 +48,38 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         }
 
         context.Terminal.WriteLine("Current cluster topology");
-        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName, useColor: context.UseColor));
-        if (
-            !args.Has(CommonOptions.Force)
-            && !await context.Prompts.ConfirmAsync(
-                $"Are you sure you want to {verb} {clusterName} cluster?",
-                cancellationToken
-            )
-        )
-        {
-            throw new CtlException($"Aborted cluster {Noun}");
-        }
+        MemberTable.Print(context, cluster);
+        await context.ConfirmAsync(
+            $"Are you sure you want to {verb} {context.ClusterName} cluster?",
+            $"Aborted cluster {Noun}"
+        );
 
         // Check for missing commits after the prompt, so that the result cannot become stale while the operator
         // decides.
         if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
-            await PromotionLossCheck.RequireNoLossAsync(context, dcs, leader, cancellationToken);
+            await PromotionLossCheck.RequireNoLossAsync(context, leader);
         }
 
-        await PatchConfigAsync(dcs, leader, clusterName, standby, cancellationToken);
-        await WaitForTargetRoleAsync(dcs, leader, cancellationToken);
-        context.Terminal.Out.Write(
-            MemberTable.Render(await dcs.ReadAsync(cancellationToken), clusterName, useColor: context.UseColor)
-        );
+        await PatchConfigAsync(leader, standby);
+        await WaitForTargetRoleAsync(leader);
+        MemberTable.Print(context, await context.Dcs.ReadAsync());
     }
 
-    private async Task PatchConfigAsync(
-        ClusterDcs dcs,
-        Member leader,
-        string clusterName,
-        JsonObject? standby,
-        CancellationToken cancellationToken
-    )
+    private async Task PatchConfigAsync(Member leader, JsonObject? standby)
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
-        var response = await context.Api.SendAsync(
-            HttpMethod.Patch,
-            leader,
-            "config",
-            body,
-            MemberApi.DefaultTimeout,
-            cancellationToken
-        );
+        var response = await context.Api.SendAsync(HttpMethod.Patch, leader, "config", body);
         var error = response switch
         {
-            MemberApiResult.Responded { StatusCode: 200 } => null,
-            MemberApiResult.Responded denied when IsRefusalByUnprotectedApi(denied) => await WriteToDcsAsync(
-                dcs,
-                body,
-                cancellationToken
-            ),
-            MemberApiResult.Responded(var code, var text) => string.Create(
-                CultureInfo.InvariantCulture,
-                $"status code={code}, ({text})"
-            ),
-            MemberApiResult.Unreachable(var reason) => reason,
-            MemberApiResult.NoResponse(var reason) => $"{reason.TrimEnd('.')}. Run show-config to check the result.",
-            _ => throw new UnreachableException(),
+            { Status: 200 } => null,
+            _ when IsRefusalByUnprotectedApi(response) => await WriteToDcsAsync(body),
+            { Status: null, IsUnsent: false } => $"{response.Text.TrimEnd('.')}. Run show-config to check the result.",
+            _ => response.Describe(),
         };
         if (error is not null)
         {
-            throw new CtlException($"Failed to {verb} {clusterName} cluster: {error}");
+            throw new CtlException($"Failed to {verb} {context.ClusterName} cluster: {error}");
         }
     }
 
@@ -125,15 +90,15 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     /// Such an API rejects settings that can run commands, so the caller writes to the DCS instead. Other refusals,
     /// such as by an allowlist, are deliberate and must not be bypassed through the DCS.
     /// </remarks>
-    private static bool IsRefusalByUnprotectedApi(MemberApiResult.Responded response) =>
-        response.StatusCode == 403
-        && response.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
+    private static bool IsRefusalByUnprotectedApi(MemberReply response) =>
+        response.Status == 403
+        && response.Text.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
 
     /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> WriteToDcsAsync(ClusterDcs dcs, JsonObject patch, CancellationToken cancellationToken)
+    private async Task<string?> WriteToDcsAsync(JsonObject patch)
     {
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
         {
             return "the config key is missing or unreadable";
@@ -141,9 +106,9 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
         var after = before.DeepClone().AsObject();
         MergePatch.Apply(after, patch);
-        await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
-        await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after), cancellationToken);
-        return await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version, cancellationToken) switch
+        await ChangeValidator.ValidateAsync(context, cluster, before, after);
+        await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
+        return await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version) switch
         {
             WriteOutcome.Written => null,
             WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
@@ -152,16 +117,12 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         };
     }
 
-    private async Task WaitForTargetRoleAsync(
-        ClusterDcs dcs,
-        Member originalLeader,
-        CancellationToken cancellationToken
-    )
+    private async Task WaitForTargetRoleAsync(Member originalLeader)
     {
         while (true)
         {
-            await Task.Delay(PollInterval, context.Clock, cancellationToken);
-            var cluster = await dcs.ReadAsync(cancellationToken);
+            await context.SleepAsync(PollInterval);
+            var cluster = await context.Dcs.ReadAsync();
             var leader = cluster.LeaderMember;
             var originalLeaderNow = cluster.FindMember(originalLeader.Name);
             var hasNewRole = leader is { IsRunning: true } && leader.Role == targetRole;
@@ -173,7 +134,6 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
             var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? originalLeaderNow : null;
             context.Terminal.WriteLine($"{context.FormatCurrentTime()} {DescribeProgress(leader, replacedLeader)}");
-            await context.Terminal.Out.FlushAsync(cancellationToken);
         }
     }
 

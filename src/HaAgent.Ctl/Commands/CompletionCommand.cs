@@ -35,7 +35,7 @@ internal sealed class CompletionCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override Task RunAsync(ParsedArguments args, CtlContext context)
     {
         CommandSpec[] commands = [.. CommandRegistry.All.Select(command => command.Spec)];
         return context.Terminal.Out.WriteAsync(

@@ -12,5 +12,5 @@ internal abstract class CtlCommand
     /// <exception cref="HaAgent.Ctl.Errors.CtlException">The command failed.</exception>
     /// <exception cref="HaAgent.Ctl.Errors.AbortedException">Stdin ended while a prompt was waiting.</exception>
     /// <exception cref="OperationCanceledException">The operator pressed Ctrl-C.</exception>
-    public abstract Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken);
+    public abstract Task RunAsync(ParsedArguments args, CtlContext context);
 }

@@ -1,8 +1,8 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
@@ -60,41 +60,26 @@ internal sealed class DemoteClusterCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override Task RunAsync(ParsedArguments args, CtlContext context)
     {
         if (!args.Has(Host) && !args.Has(Port) && !args.Has(RestoreCommand))
         {
             throw new CtlException("At least --host, --port or --restore-command should be specified");
         }
 
-        var standby = new JsonObject();
-        if (args.GetText(Host) is { } host)
+        if (args.GetNumber(Port) is < 1 or > ushort.MaxValue)
         {
-            standby["host"] = host;
+            throw new CtlException($"--port is {args.GetText(Port)}, but must be a number from 1 to 65535");
         }
 
-        if (args.GetText(Port) is { } port)
+        var standby = new JsonObject
         {
-            standby["port"] =
-                ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
-                    ? (int)number
-                    : throw new CtlException($"--port is {port}, but must be a number from 1 to 65535");
-        }
+            ["host"] = args.GetText(Host),
+            ["port"] = (int?)args.GetNumber(Port),
+            ["restore_command"] = args.GetText(RestoreCommand),
+            ["primary_slot_name"] = args.GetText(Slot),
+        }.WithoutNulls();
 
-        if (args.GetText(RestoreCommand) is { } command)
-        {
-            standby["restore_command"] = command;
-        }
-
-        if (args.GetText(Slot) is { } slot)
-        {
-            standby["primary_slot_name"] = slot;
-        }
-
-        return new ClusterRoleChange(context, "demote", PostgresRole.StandbyLeader).RunAsync(
-            args,
-            standby,
-            cancellationToken
-        );
+        return new ClusterRoleChange(context, "demote", PostgresRole.StandbyLeader).RunAsync(args, standby);
     }
 }

@@ -63,15 +63,15 @@ internal sealed class DoctorCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         string? scope = null;
         EvidenceCollector collector;
         ClusterEvidence evidence;
         try
         {
-            scope = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-            collector = new EvidenceCollector(context, scope, cancellationToken);
+            scope = context.ClusterName;
+            collector = new EvidenceCollector(context, scope);
             evidence = await collector.CollectAsync();
         }
         catch (Exception e) when (e is CtlException or ConfigurationException)
@@ -104,9 +104,7 @@ internal sealed class DoctorCommand : CtlCommand
     {
         context.ExitCode = report.ExitCode;
         context.Terminal.Out.Write(
-            args.GetText(Format) == "json"
-                ? JsonText.Spaced(report.ToJson()) + "\n"
-                : report.ToText(AnsiColor.IsEnabled(context.Terminal, context.GetVariable))
+            args.GetText(Format) == "json" ? JsonText.Spaced(report.ToJson()) + "\n" : report.ToText(context.UseColor)
         );
     }
 

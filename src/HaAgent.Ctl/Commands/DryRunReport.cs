@@ -11,7 +11,7 @@ namespace HaAgent.Ctl.Commands;
 
 /// <summary><c>--dry-run</c> of <c>switchover</c> and <c>failover</c>.</summary>
 /// <remarks>
-/// The request is evaluated in this process and is never sent. Patroni and older agents ignore unknown fields, so they
+/// The request is evaluated in this process and is never sent. Patroni ignores unknown fields, so it
 /// would carry out a request that is only marked as a dry run.
 /// </remarks>
 internal static class DryRunReport
@@ -23,12 +23,7 @@ internal static class DryRunReport
     );
 
     /// <exception cref="CtlException">The DCS is unavailable, or the request would fail.</exception>
-    public static async Task RunAsync(
-        ParsedArguments args,
-        CtlContext context,
-        OperatorRequest request,
-        CancellationToken cancellationToken
-    )
+    public static async Task RunAsync(ParsedArguments args, CtlContext context, OperatorRequest request)
     {
         // The REST API rejects this time while it parses the request, before the checks that a dry run evaluates.
         if (request is OperatorRequest.Switchover { At: { } at } && at < context.Clock.GetUtcNow())
@@ -38,26 +33,24 @@ internal static class DryRunReport
             );
         }
 
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(name);
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         var result = await DryRun.RunAsync(
             await SurveyAsync(),
             request,
             SurveyAsync,
-            leader => BlockerReport.FetchAsync(context, leader, cancellationToken),
+            leader => context.Api.GetBlockersAsync(leader, context.Cancellation),
             context.Clock,
-            cancellationToken
+            context.Cancellation
         );
         context.Terminal.Out.Write(new ExplanationText(context.UseColor).Render(result));
         if (!result.WouldSucceed)
         {
-            await BlockerReport.PrintQueriesAsync(context, cluster, result.Summary, cancellationToken);
+            await MemberSurvey.PrintBlockingQueriesAsync(context, cluster, args.GetText(LeaderChange.CandidateOption));
             throw new CtlException("A check of the dry run has failed. Nothing was changed.");
         }
 
         context.Terminal.WriteLine("\nThis was a dry run. Nothing was changed.");
 
-        Task<ClusterSurvey> SurveyAsync() => ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken);
+        Task<ClusterSurvey> SurveyAsync() => MemberSurvey.CollectAsync(context, cluster);
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Client.Members;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -29,11 +30,10 @@ internal sealed class DsnCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var (role, member) = MemberSelection.GetRoleOrMember(args);
-        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         var address = MemberSelection
             .FindMatching(cluster, role ?? "leader", member)
             .Select(MemberAddress.From)

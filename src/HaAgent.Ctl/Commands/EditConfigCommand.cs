@@ -81,16 +81,14 @@ internal sealed class EditConfigCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         var stored = cluster.Config
-            ?? throw new CtlException($"The config key does not exist in the cluster {clusterName}");
+            ?? throw new CtlException($"The config key does not exist in the cluster {context.ClusterName}");
 
         var before = StoredConfig.Parse(stored);
-        var after = await EditAsync(context, args, clusterName, before, cancellationToken);
+        var after = await EditAsync(context, args, before);
         if (SecretMask.Restore(after, before) is { } maskedPath)
         {
             throw new CtlException(
@@ -98,7 +96,7 @@ internal sealed class EditConfigCommand : CtlCommand
             );
         }
 
-        await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
+        await ChangeValidator.ValidateAsync(context, cluster, before, after);
         if (StoredConfig.AreEqual(before, after))
         {
             if (!args.Has(Quiet))
@@ -112,37 +110,26 @@ internal sealed class EditConfigCommand : CtlCommand
         if (!args.Has(Quiet))
         {
             var diff = UnifiedDiff.Create(StoredConfig.ToYaml(before), StoredConfig.ToYaml(after));
-            await DiffDisplay.ShowAsync(context, diff, cancellationToken);
+            await DiffDisplay.ShowAsync(context, diff, context.Cancellation);
         }
 
-        if (await ConfirmWriteAsync(context, args, cancellationToken))
+        if (await ConfirmWriteAsync(context, args))
         {
-            await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after), cancellationToken);
-            var outcome = await dcs.WriteAsync(
-                DcsRecord.Config,
-                JsonText.Compact(after),
-                stored.Version,
-                cancellationToken
-            );
+            await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
+            var outcome = await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version);
             ReportOutcome(context, outcome);
         }
     }
 
-    private static async Task<JsonObject> EditAsync(
-        CtlContext context,
-        ParsedArguments args,
-        string clusterName,
-        JsonObject before,
-        CancellationToken cancellationToken
-    )
+    private static async Task<JsonObject> EditAsync(CtlContext context, ParsedArguments args, JsonObject before)
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
             var text = await ExternalEditor.EditAsync(
                 context,
-                clusterName,
+                context.ClusterName,
                 StoredConfig.ToYaml(before),
-                cancellationToken
+                context.Cancellation
             );
             return ParseMapping(text, "the edited configuration");
         }
@@ -151,12 +138,12 @@ internal sealed class EditConfigCommand : CtlCommand
         if (args.GetText(ReplaceFile) is { } replacement)
         {
             after.Clear();
-            MergePatch.Apply(after, await ReadFileAsync(context, replacement, cancellationToken));
+            MergePatch.Apply(after, await ReadFileAsync(context, replacement));
         }
 
         if (args.GetText(ApplyFile) is { } patch)
         {
-            MergePatch.Apply(after, await ReadFileAsync(context, patch, cancellationToken));
+            MergePatch.Apply(after, await ReadFileAsync(context, patch));
         }
 
         Array.ForEach(args.GetAll(Set), pair => SettingAssignment.Apply(after, pair));
@@ -164,23 +151,16 @@ internal sealed class EditConfigCommand : CtlCommand
         return after;
     }
 
-    private static async Task<JsonObject> ReadFileAsync(
-        CtlContext context,
-        string file,
-        CancellationToken cancellationToken
-    ) => ParseMapping(await InputFile.ReadAsync(context, file, cancellationToken), file == "-" ? "stdin" : file);
+    private static async Task<JsonObject> ReadFileAsync(CtlContext context, string file) =>
+        ParseMapping(await InputFile.ReadAsync(context, file), file == "-" ? "stdin" : file);
 
     private static JsonObject ParseMapping(string text, string source) =>
         Yaml11.Parse(text, source) as JsonObject
         ?? throw new CtlException($"{source} is not a YAML map. Write settings as 'name: value'.");
 
-    private static async Task<bool> ConfirmWriteAsync(
-        CtlContext context,
-        ParsedArguments args,
-        CancellationToken cancellationToken
-    )
+    private static async Task<bool> ConfirmWriteAsync(CtlContext context, ParsedArguments args)
     {
-        if (args.Has(CommonOptions.Force))
+        if (context.IsForced)
         {
             return true;
         }
@@ -192,7 +172,7 @@ internal sealed class EditConfigCommand : CtlCommand
             return false;
         }
 
-        return await context.Prompts.ConfirmAsync("Apply these changes?", cancellationToken);
+        return await context.Prompts.ConfirmAsync("Apply these changes?");
     }
 
     private static void ReportOutcome(CtlContext context, WriteOutcome outcome)

@@ -4,12 +4,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Prompts;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -76,7 +75,7 @@ internal sealed partial class EventsCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var since = ParseSince(args.GetText(Since), context.Clock);
         var limit = args.GetNumber(Limit) ?? (args.Has(Since) ? int.MaxValue : DefaultLimit);
@@ -85,15 +84,13 @@ internal sealed partial class EventsCommand : CtlCommand
             throw new UsageException(Spec, "--limit must not be negative.");
         }
 
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(name);
         var feed = new EventFeed(context.Api, context.Log, context.Clock);
-        feed.AddMembers(await FindMembersAsync(context, dcs, name, cancellationToken));
-        var all = await feed.ReadAsync(Timeout.InfiniteTimeSpan, cancellationToken);
+        feed.AddMembers(await FindMembersAsync(context));
+        var all = await feed.ReadAsync(Timeout.InfiniteTimeSpan, context.Cancellation);
         if (!feed.HasAnyResponse && !args.Has(Follow))
         {
             throw new CtlException(
-                $"No member of cluster {name} has returned a journal. Check that its agents are running."
+                $"No member of cluster {context.ClusterName} has returned a journal. Check that its agents are running."
             );
         }
 
@@ -107,29 +104,24 @@ internal sealed partial class EventsCommand : CtlCommand
         Print(context, args, events);
         if (args.Has(Follow))
         {
-            await FollowAsync(context, dcs, feed, batch => Print(context, args, [.. Select(batch)]), cancellationToken);
+            await FollowAsync(context, feed, batch => Print(context, args, [.. Select(batch)]));
         }
 
         IEnumerable<ClusterEvent> Select(ImmutableArray<ClusterEvent> batch) =>
             batch.Where(entry => entry.Time >= since && (!args.Has(Kind) || args.GetAll(Kind).Contains(entry.Kind)));
     }
 
-    private static async Task<IEnumerable<Member>> FindMembersAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        string name,
-        CancellationToken cancellationToken
-    )
+    private static async Task<IEnumerable<Member>> FindMembersAsync(CtlContext context)
     {
         try
         {
-            return (await dcs.ReadAsync(cancellationToken)).Members;
+            return (await context.Dcs.ReadAsync()).Members;
         }
         catch (CtlException failure)
-            when (name == context.Settings.Scope && context.Settings.FindLocalApiUrl() is { } url)
+            when (context.ClusterName == context.Settings.Scope && context.Settings.FindLocalApiUrl() is { } url)
         {
             context.Log.Warning($"{failure.Message} Using the members that the local agent last saw.");
-            var (local, others) = await MemberSurvey.AskForMembersAsync(context.Api, url, cancellationToken);
+            var (local, others) = await MemberSurvey.AskForMembersAsync(context, url);
 
             // Without their member keys, it is unknown which members run Patroni, so all of them are asked.
             return others
@@ -141,37 +133,30 @@ internal sealed partial class EventsCommand : CtlCommand
     /// <summary>Prints new events until the operator interrupts the command. A slow DCS does not delay them.</summary>
     private static async Task FollowAsync(
         CtlContext context,
-        ClusterDcs dcs,
         EventFeed feed,
-        Action<ImmutableArray<ClusterEvent>> print,
-        CancellationToken cancellationToken
+        Action<ImmutableArray<ClusterEvent>> print
     )
     {
-        var memberList = ReadMembersLaterAsync(context, dcs, cancellationToken);
+        var memberList = ReadMembersLaterAsync(context);
         while (true)
         {
-            await context.Terminal.Out.FlushAsync(cancellationToken);
-            await Task.Delay(FollowInterval, context.Clock, cancellationToken);
+            await context.SleepAsync(FollowInterval);
             if (memberList.IsCompleted)
             {
                 feed.AddMembers(await memberList);
-                memberList = ReadMembersLaterAsync(context, dcs, cancellationToken);
+                memberList = ReadMembersLaterAsync(context);
             }
 
-            print(await feed.ReadAsync(FollowInterval, cancellationToken));
+            print(await feed.ReadAsync(FollowInterval, context.Cancellation));
         }
     }
 
-    private static async Task<ImmutableArray<Member>> ReadMembersLaterAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        CancellationToken cancellationToken
-    )
+    private static async Task<ImmutableArray<Member>> ReadMembersLaterAsync(CtlContext context)
     {
-        await Task.Delay(MemberListInterval, context.Clock, cancellationToken);
+        await Task.Delay(MemberListInterval, context.Clock, context.Cancellation);
         try
         {
-            return (await dcs.ReadAsync(cancellationToken)).Members;
+            return (await context.Dcs.ReadAsync()).Members;
         }
         catch (CtlException)
         {

@@ -2,7 +2,6 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Members;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
@@ -38,48 +37,37 @@ internal sealed class FailoverCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         if (args.Has(DryRunReport.Option))
         {
             var name = args.GetText(LeaderChange.CandidateOption) is { Length: > 0 } given
                 ? new NodeName(given)
                 : throw new CtlException("A failover needs a specific candidate. Name it with --candidate.");
-            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(name), cancellationToken);
+            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(name));
             return;
         }
 
-        var force = args.Has(CommonOptions.Force);
-        await using var change = await LeaderChange.BeginAsync(context, "failover", args, cancellationToken);
-        var candidate = await change.GetCandidateAsync(
-            args.GetText(LeaderChange.CandidateOption),
-            force,
-            cancellationToken
-        ) ?? throw new CtlException("Failover could be performed only to a specific candidate");
-        change.CheckCandidate(candidate);
+        var change = await LeaderChange.BeginAsync(context, "failover");
+        var candidate = await change.GetCandidateAsync()
+            ?? throw new CtlException("Failover could be performed only to a specific candidate");
         change.WarnOfSlotLoss(candidate);
 
-        if (!force)
+        if (IsAsynchronous(change, candidate))
         {
-            if (
-                IsAsynchronous(change, candidate)
-                && !await context.Prompts.ConfirmAsync(
-                    $"Are you sure you want to failover to the asynchronous node {candidate}?",
-                    cancellationToken
-                )
-            )
-            {
-                throw new CtlException("Aborting failover");
-            }
-
-            await change.ConfirmAsync(scheduledAt: null, cancellationToken);
+            await context.ConfirmAsync(
+                $"Are you sure you want to failover to the asynchronous node {candidate}?",
+                "Aborting failover"
+            );
         }
 
-        await change.SubmitAsync(leader: null, candidate, scheduledAt: null, cancellationToken);
+        await change.ConfirmAsync(scheduledAt: null);
+
+        await change.SubmitAsync(leader: null, candidate, scheduledAt: null);
     }
 
     private static bool IsAsynchronous(LeaderChange change, string candidate) =>
-        change.Config.IsSynchronousMode
-        && change.Cluster.Sync.IsActive
-        && !SyncKeyLookup.IsLeaderOrVoter(change.Cluster.Sync, candidate);
+        change.Config.Modes.IsSynchronous
+        && change.Cluster.Sync is { IsActive: true } sync
+        && !sync.Voters.Append(sync.Leader.Value).Contains(candidate, StringComparer.OrdinalIgnoreCase);
 }

@@ -1,10 +1,7 @@
-using System.Globalization;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
-using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 
@@ -39,64 +36,39 @@ internal sealed class FlushCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         if (args.GetFirst(Target) == "restart")
         {
-            await FlushRestartsAsync(args, context, cluster, clusterName, cancellationToken);
+            await FlushRestartsAsync(args, context, cluster);
         }
         else
         {
-            await FlushSwitchoverAsync(context, dcs, cluster, clusterName, cancellationToken);
+            await FlushSwitchoverAsync(context, cluster);
         }
     }
 
-    private static async Task FlushRestartsAsync(
-        ParsedArguments args,
-        CtlContext context,
-        ClusterState cluster,
-        string clusterName,
-        CancellationToken cancellationToken
-    )
+    private static async Task FlushRestartsAsync(ParsedArguments args, CtlContext context, ClusterState cluster)
     {
-        var members = MemberSelection.PrintAndSelect(context, cluster, clusterName, MemberFilter.From(args));
-        if (!args.Has(CommonOptions.Force))
-        {
-            await MemberSelection.ConfirmAsync(context, "flush", members, cancellationToken);
-        }
-
+        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
+        await MemberSelection.ConfirmAsync(context, "flush", members);
         var report = new ActionReport(context);
         foreach (var member in members)
         {
-            if (RestartCancellation.HasScheduledRestart(member))
-            {
-                await RestartCancellation.CancelAsync(context, report, member, quiet: false, cancellationToken);
-            }
-            else
-            {
-                context.Terminal.WriteLine($"No scheduled restart for member {member.Name}");
-            }
+            await report.FlushRestartAsync(member, quiet: false);
         }
 
         report.ThrowIfAnyUnreachable();
     }
 
-    private static async Task FlushSwitchoverAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        ClusterState cluster,
-        string clusterName,
-        CancellationToken cancellationToken
-    )
+    private static async Task FlushSwitchoverAsync(CtlContext context, ClusterState cluster)
     {
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
             // Clear the unreadable failover key directly in the DCS, because a member that runs Patroni would respond
             // that no switchover is scheduled.
-            await ClearFailoverKeyAsync(dcs, cluster.Failover.Version, cancellationToken);
+            await ClearFailoverKeyAsync(context, cluster.Failover.Version);
             context.Terminal.WriteLine("Success: unreadable switchover request deleted");
             return;
         }
@@ -109,14 +81,7 @@ internal sealed class FlushCommand : CtlCommand
 
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            var response = await context.Api.SendAsync(
-                HttpMethod.Delete,
-                member,
-                "switchover",
-                body: null,
-                MemberApi.DefaultTimeout,
-                cancellationToken
-            );
+            var response = await context.Api.SendAsync(HttpMethod.Delete, member, "switchover");
             if (HandleResponse(context, member, response))
             {
                 return;
@@ -124,55 +89,36 @@ internal sealed class FlushCommand : CtlCommand
         }
 
         context.Terminal.WriteLine(
-            $"{context.FormatCurrentTime(fractionalDigits: 5)} Could not find any accessible member of cluster {clusterName}"
+            $"{context.FormatCurrentTime(fractionalDigits: 5)} Could not find any accessible member of cluster {context.ClusterName}"
         );
-        await ClearFailoverKeyAsync(dcs, request.Version, cancellationToken);
+        await ClearFailoverKeyAsync(context, request.Version);
     }
 
-    private static async Task ClearFailoverKeyAsync(
-        ClusterDcs dcs,
-        DcsVersion version,
-        CancellationToken cancellationToken
-    )
-    {
-        if (
-            await dcs.WriteAsync(DcsRecord.Failover, FailoverRecord.Cleared, version, cancellationToken)
-            != WriteOutcome.Written
-        )
-        {
-            throw new CtlException(
-                "The DCS did not confirm that the switchover was canceled. Check with the list command, then try again."
-            );
-        }
-    }
+    private static Task ClearFailoverKeyAsync(CtlContext context, DcsVersion version) =>
+        context.Dcs.WriteOrFailAsync(
+            DcsRecord.Failover,
+            FailoverRecord.Cleared,
+            version,
+            "that the switchover was canceled"
+        );
 
     /// <summary>Prints a member's response. Returns false if the request must be sent to the next member.</summary>
-    private static bool HandleResponse(CtlContext context, Member member, MemberApiResult response)
+    private static bool HandleResponse(CtlContext context, Member member, MemberReply response)
     {
         switch (response)
         {
-            case MemberApiResult.Responded { StatusCode: 200 }:
+            case { Status: 200 }:
                 context.Terminal.WriteLine("Success: scheduled switchover deleted");
                 return true;
-            case MemberApiResult.Responded { StatusCode: 404 }:
+            case { Status: 404 }:
                 context.Terminal.WriteLine("Failed: no switchover is scheduled");
                 return true;
-            case MemberApiResult.Responded(var code, var body):
-                context.Terminal.WriteLine(
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"Failed: member={member.Name}, status_code={code}, ({body})"
-                    )
-                );
-                return false;
-            case MemberApiResult.Unreachable(var reason):
-                context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
-                return false;
-            case MemberApiResult.NoResponse(var reason):
-                context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
+            case { Status: { } code }:
+                context.Terminal.WriteLine($"Failed: member={member.Name}, status_code={code}, ({response.Text})");
                 return false;
             default:
-                throw new System.Diagnostics.UnreachableException();
+                context.Log.Warning($"Member {member.Name} is not accessible: {response.Text}");
+                return false;
         }
     }
 }

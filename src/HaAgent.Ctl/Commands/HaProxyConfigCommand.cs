@@ -74,9 +74,9 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             Examples = [new CommandExample("haproxy-config batman --bind 10.0.0.10", "Accept clients on one address.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var scope = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        var scope = context.ClusterName;
         var options = HaProxyOptions.Read(context.Settings.Configuration);
         var pooler = (context.Settings.Configuration["haagent"] as JsonObject)?["pgbouncer"] as JsonObject;
         var poolersFollowLeader = ChecksPooler(options) || pooler?["databases_file"] is not null;
@@ -106,8 +106,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
         RequireDistinctPorts(layout);
 
         int? poolerPort = usesPooler ? GetPoolerPort(pooler) : null;
-        await using var dcs = context.OpenDcs(scope);
-        layout = layout with { Members = GetMembers(await dcs.ReadAsync(cancellationToken), poolerPort, context) };
+        layout = layout with { Members = GetMembers(await context.Dcs.ReadAsync(), poolerPort, context) };
         if (layout.Members.Count == 0)
         {
             throw new CtlException(
@@ -122,7 +121,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
 
         if (layout.AdminSockets.Any(socket => socket.Path is null))
         {
-            layout = layout with { AdminClients = await ResolveMembersAsync(layout, context, cancellationToken) };
+            layout = layout with { AdminClients = await ResolveMembersAsync(layout, context) };
         }
 
         context.Terminal.WriteLine(new HaProxyConfigWriter(layout).Format());
@@ -273,11 +272,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             };
     }
 
-    private static async Task<IReadOnlyList<IPAddress>> ResolveMembersAsync(
-        HaProxyLayout layout,
-        CtlContext context,
-        CancellationToken cancellationToken
-    )
+    private static async Task<IReadOnlyList<IPAddress>> ResolveMembersAsync(HaProxyLayout layout, CtlContext context)
     {
         List<IPAddress> addresses = [IPAddress.Loopback, IPAddress.IPv6Loopback];
         foreach (
@@ -287,8 +282,8 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             try
             {
                 addresses.AddRange(
-                    await Dns.GetHostAddressesAsync(host, cancellationToken)
-                        .WaitAsync(ResolveTimeout, cancellationToken)
+                    await Dns.GetHostAddressesAsync(host, context.Cancellation)
+                        .WaitAsync(ResolveTimeout, context.Cancellation)
                 );
             }
             catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)

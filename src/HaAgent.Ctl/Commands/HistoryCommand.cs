@@ -36,10 +36,9 @@ internal sealed class HistoryCommand : CtlCommand
             Examples = [new CommandExample("history batman -f tsv", "Print the history as tab-separated values.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         if (cluster.IsUnreadable(DcsRecord.History))
         {
             context.Log.Warning("The history in the DCS is unreadable. The leader will rewrite it");

@@ -1,13 +1,12 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Core.Rules.Slots;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
@@ -17,7 +16,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>The steps that the <c>switchover</c> and <c>failover</c> commands share.</summary>
-internal sealed class LeaderChange : IAsyncDisposable
+internal sealed class LeaderChange(CtlContext context, string action, ClusterState cluster)
 {
     public static readonly OptionSpec CandidateOption = new(
         ["--candidate"],
@@ -34,86 +33,44 @@ internal sealed class LeaderChange : IAsyncDisposable
     private static readonly TimeSpan SlotCopyTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SlotCopyPollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly ClusterDcs _dcs;
-    private readonly string _action;
-
-    private LeaderChange(CtlContext context, string action, string name, ClusterDcs dcs, ClusterState cluster)
-    {
-        Context = context;
-        ClusterName = name;
-        Cluster = cluster;
-        Config = ClusterConfig.From(cluster);
-        _dcs = dcs;
-        _action = action;
-    }
-
-    public CtlContext Context { get; }
-    public string ClusterName { get; }
-    public ClusterState Cluster { get; private set; }
-    public ClusterConfig Config { get; }
+    public ClusterState Cluster { get; private set; } = cluster;
+    public ClusterConfig Config { get; } = ClusterConfig.From(cluster);
 
     /// <summary>Whether the operator accepts a candidate that lacks copies of the permanent logical slots.</summary>
     public bool AllowSlotLoss { get; set; }
 
     /// <summary>Reads the cluster from the DCS and prints the member table.</summary>
     /// <param name="action"><c>switchover</c> or <c>failover</c>.</param>
-    public static async Task<LeaderChange> BeginAsync(
-        CtlContext context,
-        string action,
-        ParsedArguments args,
-        CancellationToken cancellationToken
-    )
+    public static async Task<LeaderChange> BeginAsync(CtlContext context, string action)
     {
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        var dcs = context.OpenDcs(name);
-        try
-        {
-            var cluster = await dcs.ReadAsync(cancellationToken);
-            context.Terminal.WriteLine("Current cluster topology");
-            context.Terminal.Out.Write(MemberTable.Render(cluster, name, useColor: context.UseColor));
-            return new LeaderChange(context, action, name, dcs, cluster);
-        }
-        catch
-        {
-            await dcs.DisposeAsync();
-            throw;
-        }
+        var cluster = await context.Dcs.ReadAsync();
+        context.Terminal.WriteLine("Current cluster topology");
+        MemberTable.Print(context, cluster);
+        return new LeaderChange(context, action, cluster);
     }
 
-    /// <summary>
-    /// Returns the given candidate name. If there is none and <paramref name="force"/> is false, prompts for one.
-    /// Returns null if the operator named no candidate.
-    /// </summary>
-    /// <exception cref="CtlException">No member is eligible.</exception>
-    public async Task<string?> GetCandidateAsync(string? given, bool force, CancellationToken cancellationToken)
+    /// <summary>Returns the candidate from the command line or a prompt; null if the operator named none.</summary>
+    /// <exception cref="CtlException">No member is eligible, or the named one is not.</exception>
+    public async Task<string?> GetCandidateAsync()
     {
         var candidates = GetEligibleCandidates();
         if (candidates.Length == 0)
         {
-            throw new CtlException($"No candidates found to {_action} to");
+            throw new CtlException($"No candidates found to {action} to");
         }
 
-        if (given is null && !force)
-        {
-            var names = string.Join(", ", candidates.Select(name => $"'{name}'"));
-            given = await Context.Prompts.AskAsync($"Candidate [{names}]", defaultValue: "", cancellationToken);
-        }
-
-        return string.IsNullOrEmpty(given) ? null : given;
-    }
-
-    /// <summary>Verifies that the member is an eligible candidate.</summary>
-    /// <exception cref="CtlException">The member is unknown, ineligible or already the leader.</exception>
-    public void CheckCandidate(string candidate)
-    {
-        if (!GetEligibleCandidates().Contains(candidate))
+        var names = string.Join(", ", candidates.Select(name => $"'{name}'"));
+        var candidate = await context.GetOrAskAsync(CandidateOption, $"Candidate [{names}]", defaultValue: "");
+        if (candidate.Length > 0 && !candidates.Contains(candidate))
         {
             throw new CtlException(
                 candidate == Cluster.LeaderName.Value
-                    ? $"Member {candidate} is already the leader of cluster {ClusterName}"
-                    : $"Member {candidate} does not exist in cluster {ClusterName} or is tagged as nofailover"
+                    ? $"Member {candidate} is already the leader of cluster {context.ClusterName}"
+                    : $"Member {candidate} does not exist in cluster {context.ClusterName} or is tagged as nofailover"
             );
         }
+
+        return candidate.Length > 0 ? candidate : null;
     }
 
     /// <summary>
@@ -123,7 +80,7 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
-    public async Task CheckSlotsAsync(string? candidate, CancellationToken cancellationToken)
+    public async Task CheckSlotsAsync(string? candidate)
     {
         if (AllowSlotLoss || Config.Settings is not { } settings)
         {
@@ -139,9 +96,9 @@ internal sealed class LeaderChange : IAsyncDisposable
                 throw new CtlException(problem);
             }
 
-            await Task.Delay(SlotCopyPollInterval, Context.Clock, cancellationToken);
+            await context.SleepAsync(SlotCopyPollInterval);
             remaining -= SlotCopyPollInterval;
-            Cluster = await _dcs.ReadAsync(cancellationToken);
+            Cluster = await context.Dcs.ReadAsync();
         }
     }
 
@@ -154,22 +111,22 @@ internal sealed class LeaderChange : IAsyncDisposable
             && SlotLoss.Describe(Cluster, settings, GetSuccessors(candidate)) is { } loss
         )
         {
-            Context.Log.Warning($"With this {_action}, {loss}");
+            context.Log.Warning($"With this {action}, {loss}");
         }
     }
 
     /// <summary>Asks the operator for confirmation.</summary>
     /// <exception cref="CtlException">The operator declined.</exception>
-    public async Task ConfirmAsync(DateTimeOffset? scheduledAt, CancellationToken cancellationToken)
+    public async Task ConfirmAsync(DateTimeOffset? scheduledAt)
     {
         var operation = scheduledAt is { } time
-            ? $"schedule {_action} of cluster {ClusterName} at {IsoTime.Format(time)}"
-            : $"{_action} cluster {ClusterName}";
+            ? $"schedule {action} of cluster {context.ClusterName} at {IsoTime.Format(time)}"
+            : $"{action} cluster {context.ClusterName}";
         var demoting = Cluster.LeaderName.IsNone ? "" : $", demoting current leader {Cluster.LeaderName}";
-        if (!await Context.Prompts.ConfirmAsync($"Are you sure you want to {operation}{demoting}?", cancellationToken))
-        {
-            throw new CtlException(scheduledAt is null ? $"Aborting {_action}" : $"Aborting scheduled {_action}");
-        }
+        await context.ConfirmAsync(
+            $"Are you sure you want to {operation}{demoting}?",
+            scheduledAt is null ? $"Aborting {action}" : $"Aborting scheduled {action}"
+        );
     }
 
     /// <summary>
@@ -177,49 +134,48 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// request is written to the DCS instead.
     /// </summary>
     /// <param name="leader">The current leader for a switchover; null for a failover.</param>
-    public async Task SubmitAsync(
-        Member? leader,
-        string? candidate,
-        DateTimeOffset? scheduledAt,
-        CancellationToken cancellationToken
-    )
+    public async Task SubmitAsync(Member? leader, string? candidate, DateTimeOffset? scheduledAt)
     {
-        var body = BuildRequestBody(leader, candidate, scheduledAt);
+        var body = new JsonObject
+        {
+            ["candidate"] = candidate,
+            ["leader"] = leader?.Name.Value,
+            ["scheduled_at"] = scheduledAt is { } time ? IsoTime.Format(time) : null,
+            [FailoverRecord.AllowSlotLoss] = JsonText.Flag(AllowSlotLoss),
+        }.WithoutNulls(except: "candidate");
         var member = Cluster.LeaderMember
             ?? Cluster.FindMember(new NodeName(candidate ?? ""))
             ?? throw new CtlException("This cluster has no leader");
         if (!member.RunsHaAgent)
         {
-            await AnnounceAsync(cancellationToken);
+            await AnnounceAsync();
         }
 
-        switch (await PostAsync(member, body, cancellationToken))
+        switch (await PostAsync(member, body))
         {
-            case MemberApiResult.Responded { StatusCode: 200 or 202 } accepted:
-                Context.Terminal.WriteLine($"{Context.FormatCurrentTime(TimestampDigits)} {accepted.Body}");
-                PrintMembers(await _dcs.ReadAsync(cancellationToken));
+            case { Status: 200 or 202 } accepted:
+                context.Terminal.WriteLine($"{context.FormatCurrentTime(TimestampDigits)} {accepted.Text}");
+                MemberTable.Print(context, await context.Dcs.ReadAsync());
                 break;
-            case MemberApiResult.Responded refused:
-                Context.Terminal.WriteLine(DescribeRefusal(refused));
-                await BlockerReport.PrintQueriesAsync(Context, Cluster, refused.Body, cancellationToken);
+            case { Status: not null } refused:
+                context.Terminal.WriteLine(DescribeRefusal(refused));
+                await MemberSurvey.PrintBlockingQueriesAsync(context, Cluster, candidate);
                 break;
-            case MemberApiResult.NoResponse(var reason):
+            case { IsUnsent: false, Text: var reason }:
                 // The member may still be executing the request. Do not fall back to the DCS, because a second request
                 // could undo the result of the first.
                 throw new CtlException(
                     $"{CapitalizedAction} result unknown, {member.Name} did not respond ({reason}). Check with the list command before you try again."
                 );
-            case MemberApiResult.Unreachable(var reason):
-                Context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
-                await (member.RunsHaAgent ? AnnounceAsync(cancellationToken) : Task.CompletedTask);
-                await WriteFailoverKeyAsync(leader, candidate, scheduledAt, cancellationToken);
+            case { Text: var reason }:
+                context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
+                await (member.RunsHaAgent ? AnnounceAsync() : Task.CompletedTask);
+                await WriteFailoverKeyAsync(leader, candidate, scheduledAt);
                 break;
         }
     }
 
-    public ValueTask DisposeAsync() => _dcs.DisposeAsync();
-
-    private string CapitalizedAction => char.ToUpperInvariant(_action[0]) + _action[1..];
+    private string CapitalizedAction => char.ToUpperInvariant(action[0]) + action[1..];
 
     /// <summary>
     /// The timeout of the REST request. A member waits up to twice <c>loop_wait</c> (at least 20 s) for the leader
@@ -227,63 +183,30 @@ internal sealed class LeaderChange : IAsyncDisposable
     /// </summary>
     private TimeSpan RequestTimeout => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
 
-    private Task AnnounceAsync(CancellationToken cancellationToken) =>
-        ChangeAnnouncement.SendAsync(
-            Context,
-            Cluster,
-            RequestSubjects.ForLeaderChange(Cluster.LeaderName),
-            cancellationToken
-        );
-
-    private JsonObject BuildRequestBody(Member? leader, string? candidate, DateTimeOffset? scheduledAt)
-    {
-        var body = new JsonObject { ["candidate"] = candidate };
-        if (leader is not null)
-        {
-            body["leader"] = leader.Name.Value;
-        }
-
-        if (scheduledAt is { } time)
-        {
-            body["scheduled_at"] = IsoTime.Format(time);
-        }
-
-        if (AllowSlotLoss)
-        {
-            body[FailoverRecord.AllowSlotLoss] = true;
-        }
-
-        return body;
-    }
+    private Task AnnounceAsync() =>
+        ChangeAnnouncement.SendAsync(context, Cluster, RequestSubjects.ForLeaderChange(Cluster.LeaderName));
 
     /// <summary>
     /// Posts the request. If the member runs an old Patroni that lacks <c>/switchover</c>, posts the request to
     /// <c>/failover</c> instead.
     /// </summary>
-    private async Task<MemberApiResult> PostAsync(Member member, JsonObject body, CancellationToken cancellationToken)
+    private async Task<MemberReply> PostAsync(Member member, JsonObject body)
     {
-        var response = await Context.Api.SendAsync(
-            HttpMethod.Post,
-            member,
-            _action,
-            body,
-            RequestTimeout,
-            cancellationToken
-        );
+        var response = await context.Api.SendAsync(HttpMethod.Post, member, action, body, RequestTimeout);
         var isUnsupported =
-            response is MemberApiResult.Responded { StatusCode: 501 } refused
-            && refused.Body.Contains("Server does not support this operation", StringComparison.Ordinal);
+            response is { Status: 501 } refused
+            && refused.Text.Contains("Server does not support this operation", StringComparison.Ordinal);
         return isUnsupported
-            ? await Context.Api.SendAsync(HttpMethod.Post, member, "failover", body, RequestTimeout, cancellationToken)
+            ? await context.Api.SendAsync(HttpMethod.Post, member, "failover", body, RequestTimeout)
             : response;
     }
 
-    private string DescribeRefusal(MemberApiResult.Responded refused)
+    private string DescribeRefusal(MemberReply refused)
     {
-        var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
+        var outcome = refused.Text.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{CapitalizedAction} {outcome}, details: {refused.StatusCode}, {refused.Body}"
+            $"{CapitalizedAction} {outcome}, details: {refused.Status}, {refused.Text}"
         );
     }
 
@@ -300,35 +223,19 @@ internal sealed class LeaderChange : IAsyncDisposable
                 .Order(StringComparer.Ordinal),
         ];
 
-    private async Task WriteFailoverKeyAsync(
-        Member? leader,
-        string? candidate,
-        DateTimeOffset? scheduledAt,
-        CancellationToken cancellationToken
-    )
+    private async Task WriteFailoverKeyAsync(Member? leader, string? candidate, DateTimeOffset? scheduledAt)
     {
         // The message uses patronictl's wording.
-        var timestamp = Context.FormatCurrentTime(TimestampDigits);
-        Context.Terminal.WriteLine($"{timestamp} Could not {_action} using Patroni api, falling back to DCS");
+        var timestamp = context.FormatCurrentTime(TimestampDigits);
+        context.Terminal.WriteLine($"{timestamp} Could not {action} using Patroni api, falling back to DCS");
         var request = FailoverRecord.Write(
             leader?.Name ?? NodeName.None,
             new NodeName(candidate ?? ""),
             scheduledAt,
             AllowSlotLoss
         );
-        if (
-            await _dcs.WriteAsync(DcsRecord.Failover, request, expected: null, cancellationToken)
-            != WriteOutcome.Written
-        )
-        {
-            throw new CtlException(
-                $"The DCS did not confirm the {_action} request. Check with the list command, then try again."
-            );
-        }
+        await context.Dcs.WriteOrFailAsync(DcsRecord.Failover, request, expected: null, $"the {action} request");
 
-        PrintMembers(Cluster);
+        MemberTable.Print(context, Cluster);
     }
-
-    private void PrintMembers(ClusterState cluster) =>
-        Context.Terminal.Out.Write(MemberTable.Render(cluster, ClusterName, useColor: Context.UseColor));
 }

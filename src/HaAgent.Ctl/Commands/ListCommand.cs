@@ -1,6 +1,5 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
@@ -50,20 +49,12 @@ internal sealed class ListCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        WatchLoop.RunAsync(
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        WatchLoop.ListAsync(
             context,
-            WatchLoop.GetInterval(args),
-            args.GetAll(CommonOptions.Clusters),
-            args.Has(Timestamp),
-            (cluster, name) =>
-                MemberTable.Render(
-                    cluster,
-                    name,
-                    OutputFormats.Parse(args.GetText(CommonOptions.Format)),
-                    args.Has(Extended),
-                    context.UseColor
-                ),
-            cancellationToken
+            args,
+            OutputFormats.Parse(args.GetText(CommonOptions.Format)),
+            args.Has(Extended),
+            args.Has(Timestamp)
         );
 }

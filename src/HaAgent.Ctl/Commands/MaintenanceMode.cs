@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -27,34 +27,22 @@ internal static class MaintenanceMode
     /// <summary>Three times the default <c>ttl</c>. The actual value is unknown without <c>/config</c>.</summary>
     private static readonly TimeSpan ConfigRestoreTimeout = TimeSpan.FromSeconds(90);
 
-    public static async Task SetAsync(
-        CtlContext context,
-        ParsedArguments args,
-        bool pause,
-        CancellationToken cancellationToken
-    )
+    public static async Task SetAsync(CtlContext context, ParsedArguments args, bool pause)
     {
-        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await ReadWithConfigAsync(context, dcs, cancellationToken);
-        if (ClusterConfig.From(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
+        var cluster = await ReadWithConfigAsync(context);
+        if (ClusterConfig.From(cluster) is { HasInvalidPause: false } config && config.Modes.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
         }
 
-        var response = await SendAsync(context, cluster, pause, cancellationToken);
-        if (response.StatusCode != 200)
+        var response = await SendAsync(context, cluster, pause);
+        if (response.Status != 200)
         {
-            context.Terminal.WriteLine(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Failed: {GetCommandName(pause)} cluster management status code={response.StatusCode}, ({response.Body})"
-                )
-            );
+            context.Terminal.WriteLine($"Failed: {GetCommandName(pause)} cluster management {response.Describe()}");
         }
         else if (args.Has(Wait))
         {
-            await WaitForMembersAsync(context, dcs, cluster, pause, cancellationToken);
+            await WaitForMembersAsync(context, cluster, pause);
         }
         else
         {
@@ -63,15 +51,11 @@ internal static class MaintenanceMode
     }
 
     /// <summary>Reads the cluster. If the DCS has lost a pause, waits until the members have restored it.</summary>
-    private static async Task<ClusterState> ReadWithConfigAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        CancellationToken cancellationToken
-    )
+    private static async Task<ClusterState> ReadWithConfigAsync(CtlContext context)
     {
         for (var waited = TimeSpan.Zero; waited < ConfigRestoreTimeout; waited += PollInterval)
         {
-            var cluster = await dcs.ReadAsync(cancellationToken);
+            var cluster = await context.Dcs.ReadAsync();
             if (cluster.Config is not null || !cluster.Members.Any(member => member.Pause))
             {
                 return cluster;
@@ -84,7 +68,7 @@ internal static class MaintenanceMode
                 );
             }
 
-            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+            await context.SleepAsync(PollInterval);
         }
 
         throw new CtlException(
@@ -96,73 +80,45 @@ internal static class MaintenanceMode
     /// Tries the members in turn until one responds, and returns its response. Any member can write the <c>pause</c>
     /// setting.
     /// </summary>
-    private static async Task<MemberApiResult.Responded> SendAsync(
-        CtlContext context,
-        ClusterState cluster,
-        bool pause,
-        CancellationToken cancellationToken
-    )
+    private static async Task<MemberReply> SendAsync(CtlContext context, ClusterState cluster, bool pause)
     {
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
             // Like patronictl, resume by removing the pause setting (null) instead of storing false.
-            var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
+            var body = new JsonObject { ["pause"] = JsonText.Flag(pause) };
             if (!member.RunsHaAgent && cluster.Config is { } stored)
             {
                 var after = StoredConfig.Parse(stored);
                 MergePatch.Apply(after, body);
-                await ChangeAnnouncement.SendAsync(
-                    context,
-                    cluster,
-                    RequestSubjects.ForConfig(after),
-                    cancellationToken
-                );
+                await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
             }
 
-            var response = await context.Api.SendAsync(
-                HttpMethod.Patch,
-                member,
-                "config",
-                body,
-                MemberApi.DefaultTimeout,
-                cancellationToken
-            );
-            switch (response)
+            var response = await context.Api.SendAsync(HttpMethod.Patch, member, "config", body);
+            if (response.Status is not null)
             {
-                case MemberApiResult.Responded received:
-                    return received;
-                case MemberApiResult.Unreachable(var reason):
-                    context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
-                    break;
-                case MemberApiResult.NoResponse(var reason):
-                    context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
-                    break;
+                return response;
             }
+
+            context.Log.Warning($"Member {member.Name} is not accessible: {response.Text}");
         }
 
         // The message uses patronictl's wording.
         throw new CtlException("Can not find accessible cluster member");
     }
 
-    private static async Task WaitForMembersAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        ClusterState before,
-        bool pause,
-        CancellationToken cancellationToken
-    )
+    private static async Task WaitForMembersAsync(CtlContext context, ClusterState before, bool pause)
     {
         context.Terminal.WriteLine(
             $"'{GetCommandName(pause)}' request sent, waiting until it is recognized by all nodes"
         );
-        await context.Terminal.Out.FlushAsync(cancellationToken);
+        await context.Terminal.Out.FlushAsync();
 
         // Each agent publishes its pause flag within loop_wait. Allow one more second for the last write.
         var loopWait = ClusterConfig.From(before).LoopWaitSeconds;
         string[] remaining = [];
         for (var second = 0; second <= loopWait; second++)
         {
-            var cluster = await dcs.ReadAsync(cancellationToken);
+            var cluster = await context.Dcs.ReadAsync();
             remaining =
             [
                 .. cluster
@@ -175,7 +131,7 @@ internal static class MaintenanceMode
                 return;
             }
 
-            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+            await context.SleepAsync(PollInterval);
         }
 
         // The message uses patronictl's wording, including the grammatical error.

@@ -14,7 +14,7 @@ internal sealed class ManCommand : CtlCommand
             Examples = [new CommandExample("man | man -l -", "Display the manual page.")],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
         context.Terminal.Out.WriteAsync(
             ManPage.Render(CommonOptions.Global, [.. CommandRegistry.All.Select(command => command.Spec)])
         );

@@ -26,6 +26,6 @@ internal sealed class PauseCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        MaintenanceMode.SetAsync(context, args, pause: true, cancellationToken);
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        MaintenanceMode.SetAsync(context, args, pause: true);
 }

@@ -39,10 +39,6 @@ internal sealed class PromoteClusterCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        new ClusterRoleChange(context, "promote", PostgresRole.Primary).RunAsync(
-            args,
-            standby: null,
-            cancellationToken
-        );
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        new ClusterRoleChange(context, "promote", PostgresRole.Primary).RunAsync(args, standby: null);
 }

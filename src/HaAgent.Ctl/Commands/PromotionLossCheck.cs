@@ -1,4 +1,4 @@
-using HaAgent.Ctl.DcsAccess;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
@@ -14,12 +14,7 @@ internal static class PromotionLossCheck
 {
     /// <summary>Asks the standby leader to run the check.</summary>
     /// <exception cref="CtlException">Commits may be lost, or the check could not be completed.</exception>
-    public static async Task RequireNoLossAsync(
-        CtlContext context,
-        ClusterDcs dcs,
-        Member leader,
-        CancellationToken cancellationToken
-    )
+    public static async Task RequireNoLossAsync(CtlContext context, Member leader)
     {
         // This request can take a long time: the standby leader first fetches the missing WAL, and keeps waiting while
         // more WAL arrives.
@@ -28,43 +23,31 @@ internal static class PromotionLossCheck
             leader,
             "check-promotion",
             body: null,
-            MemberApi.LongOperationTimeout,
-            cancellationToken
+            CtlMemberClient.LongOperationTimeout
         );
-        if (response is not MemberApiResult.Responded { StatusCode: 200 })
+        if (response is not { Status: 200 })
         {
             throw CreateRefusal(Explain(context, leader, response));
         }
 
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         if (cluster.LeaderName != leader.Name)
         {
             throw CreateRefusal($"{leader.Name} lost the leader lock during the check.\nTry again.");
         }
     }
 
-    private static string Explain(CtlContext context, Member leader, MemberApiResult response) =>
+    private static string Explain(CtlContext context, Member leader, MemberReply response) =>
         response switch
         {
-            MemberApiResult.Responded(412, var reason) =>
+            { Status: 412, Text: var reason } =>
                 $"{reason}.\nDemote the source cluster ({context.ProgramName} demote-cluster) or shut it down cleanly, "
                     + "let its WAL arrive here, and try again.",
-            MemberApiResult.Responded { StatusCode: 501 } =>
-                $"the standby leader {leader.Name} cannot check for missing commits. "
-                    + "It runs Patroni or an older HaAgent.\n"
-                    + "Switch over to a member that runs HaAgent, "
-                    + "or compare the WAL positions of both clusters yourself.",
-            MemberApiResult.Responded(var code, var text) => DescribeFailure(
-                leader,
-                FormattableString.Invariant($"status code={code}, ({text})")
-            ),
-            MemberApiResult.Unreachable(var reason) => DescribeFailure(leader, reason),
-            MemberApiResult.NoResponse(var reason) => DescribeFailure(leader, reason),
-            _ => throw new System.Diagnostics.UnreachableException(),
+            { Status: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. It runs Patroni.\n"
+                + "Switch over to a member that runs HaAgent, "
+                + "or compare the WAL positions of both clusters yourself.",
+            _ => $"the check for missing commits failed on {leader.Name}: {response.Describe()}.\nTry again.",
         };
-
-    private static string DescribeFailure(Member leader, string reason) =>
-        $"the check for missing commits failed on {leader.Name}: {reason}.\nTry again.";
 
     private static CtlException CreateRefusal(string explanation) =>
         new(

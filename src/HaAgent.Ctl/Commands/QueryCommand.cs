@@ -1,3 +1,4 @@
+using HaAgent.Client.Members;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -88,7 +89,7 @@ internal sealed class QueryCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var (role, member) = GetSelection(args);
         if (args.Has(File) == args.Has(Command))
@@ -100,18 +101,18 @@ internal sealed class QueryCommand : CtlCommand
             );
         }
 
-        var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password", cancellationToken) : null;
-        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
-        var cluster = await dcs.ReadAsync(cancellationToken);
-        var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!, cancellationToken);
+        var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password") : null;
+        var cluster = await context.Dcs.ReadAsync();
+        var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!);
         var target = FindTarget(args, cluster, role, member, password);
 
-        var interval = WatchLoop.GetInterval(args);
-        while (true)
+        await WatchLoop.RepeatAsync(context, args, PrintAsync);
+
+        async Task PrintAsync()
         {
             var result = target is null
                 ? new QueryOutcome.WrongRole()
-                : await context.Sql.QueryAsync(target, sql, cancellationToken);
+                : await context.Sql.QueryAsync(target, sql, context.Cancellation);
             var output = new QueryOutput(
                 OutputFormats.ParseLeniently(args.GetText(Format)),
                 args.GetText(Delimiter) ?? "\t"
@@ -131,13 +132,6 @@ internal sealed class QueryCommand : CtlCommand
                 _ => throw new System.Diagnostics.UnreachableException(),
             };
             context.Terminal.Out.Write(text);
-            if (interval is not { } delay)
-            {
-                return;
-            }
-
-            await context.Terminal.Out.FlushAsync(cancellationToken);
-            await Task.Delay(delay, context.Clock, cancellationToken);
         }
     }
 

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
@@ -56,18 +56,16 @@ internal sealed class ReinitCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = await SelectMembersAsync(args, context, cluster, clusterName, cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
+        var members = await SelectMembersAsync(args, context, cluster);
 
         var report = new ActionReport(context);
         var started = new List<Member>();
         foreach (var member in members)
         {
-            if (await StartAsync(args, context, report, member, cancellationToken))
+            if (await StartAsync(args, context, report, member))
             {
                 started.Add(member);
             }
@@ -75,7 +73,7 @@ internal sealed class ReinitCommand : CtlCommand
 
         if (args.Has(Wait))
         {
-            await WaitForCompletionAsync(context, started, cancellationToken);
+            await WaitForCompletionAsync(context, started);
         }
 
         report.ThrowIfAnyUnreachable();
@@ -84,43 +82,30 @@ internal sealed class ReinitCommand : CtlCommand
     private static async Task<Member[]> SelectMembersAsync(
         ParsedArguments args,
         CtlContext context,
-        ClusterState cluster,
-        string clusterName,
-        CancellationToken cancellationToken
+        ClusterState cluster
     )
     {
-        var force = args.Has(CommonOptions.Force);
         var names = args.GetAll(CommonOptions.Members);
         var members = MemberSelection.PrintAndSelect(
             context,
             cluster,
-            clusterName,
             new MemberFilter("replica", names, IsRoleImplied: true)
         );
         if (names.Length == 0)
         {
             // Unlike the other commands, do not default to all members, because reinitialization deletes data.
-            members = force ? [] : [await PromptForMemberAsync(context, members, cancellationToken)];
+            members = context.IsForced ? [] : [await PromptForMemberAsync(context, members)];
         }
 
-        if (!force)
-        {
-            await MemberSelection.ConfirmAsync(context, Action, members, cancellationToken);
-        }
-
+        await MemberSelection.ConfirmAsync(context, Action, members);
         return members;
     }
 
-    private static async Task<Member> PromptForMemberAsync(
-        CtlContext context,
-        Member[] members,
-        CancellationToken cancellationToken
-    )
+    private static async Task<Member> PromptForMemberAsync(CtlContext context, Member[] members)
     {
         var response = await context.Prompts.AskAsync(
             $"Which member do you want to reinitialize [{MemberSelection.JoinNames(members)}]?",
-            defaultValue: "",
-            cancellationToken
+            defaultValue: ""
         );
         // The error message uses patronictl's wording.
         return Array.Find(members, member => member.Name.Value == response)
@@ -132,35 +117,21 @@ internal sealed class ReinitCommand : CtlCommand
         ParsedArguments args,
         CtlContext context,
         ActionReport report,
-        Member member,
-        CancellationToken cancellationToken
+        Member member
     )
     {
-        var force = args.Has(CommonOptions.Force);
+        var force = context.IsForced;
         while (true)
         {
             var body = new JsonObject { ["force"] = force, ["from_leader"] = args.Has(FromLeader) };
-            var response = await context.Api.SendAsync(
-                HttpMethod.Post,
-                member,
-                Action,
-                body,
-                MemberApi.DefaultTimeout,
-                cancellationToken
-            );
+            var response = await context.Api.SendAsync(HttpMethod.Post, member, Action, body);
             if (report.Print(member, Action, response))
             {
                 return true;
             }
 
             var canCancel = !force && IsAlreadyInProgress(response);
-            if (
-                !canCancel
-                || !await context.Prompts.ConfirmAsync(
-                    "Do you want to cancel it and reinitialize anyway?",
-                    cancellationToken
-                )
-            )
+            if (!canCancel || !await context.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?"))
             {
                 return false;
             }
@@ -169,16 +140,11 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
-    private static bool IsAlreadyInProgress(MemberApiResult response) =>
-        response is MemberApiResult.Responded refused
-        && refused.Body.EndsWith(" already in progress", StringComparison.Ordinal);
+    private static bool IsAlreadyInProgress(MemberReply response) =>
+        response.Text.EndsWith(" already in progress", StringComparison.Ordinal);
 
     /// <summary>Polls until all members have finished. An unresponsive member counts as still in progress.</summary>
-    private static async Task WaitForCompletionAsync(
-        CtlContext context,
-        List<Member> waitingFor,
-        CancellationToken cancellationToken
-    )
+    private static async Task WaitForCompletionAsync(CtlContext context, List<Member> waitingFor)
     {
         // Both progress messages use patronictl's wording.
         var printedCount = 0;
@@ -199,16 +165,13 @@ internal sealed class ReinitCommand : CtlCommand
             }
 
             display.Show(isInteractive ? [.. waitingFor.Select(member => bars[member.Name].Render())] : []);
-            await context.Terminal.Out.FlushAsync(cancellationToken);
-            await Task.Delay(isInteractive ? PollIntervalWithProgress : PollInterval, context.Clock, cancellationToken);
+            await context.SleepAsync(isInteractive ? PollIntervalWithProgress : PollInterval);
             foreach (var member in waitingFor.ToArray())
             {
-                var status = await GetStatusAsync(context, member, cancellationToken);
+                var response = await context.Api.SendAsync(HttpMethod.Get, member, "patroni");
+                var status = MemberReport.Parse(NodeName.None, response.Text);
                 UpdateProgress(bars[member.Name], status);
-                if (
-                    ValueParsers.GetText(status["state"]) is { } state
-                    && WireFormat.ParseState(state) != PostgresState.CreatingReplica
-                )
+                if (status.State is { } state && WireFormat.ParseState(state) != PostgresState.CreatingReplica)
                 {
                     display.Show([]);
                     context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
@@ -218,33 +181,14 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
-    /// <summary>Returns the member's status document, which is empty if the member does not respond.</summary>
-    private static async Task<JsonObject> GetStatusAsync(
-        CtlContext context,
-        Member member,
-        CancellationToken cancellationToken
-    )
-    {
-        var response = await context.Api.SendAsync(
-            HttpMethod.Get,
-            member,
-            "patroni",
-            body: null,
-            MemberApi.DefaultTimeout,
-            cancellationToken
-        );
-        return response is MemberApiResult.Responded(_, var body) ? LenientJson.ParseObject(body) : [];
-    }
-
     /// <remarks>Only <c>pg_basebackup</c> reports a total. Otherwise the agent measures the directory.</remarks>
-    private static void UpdateProgress(ProgressBar bar, JsonObject status)
+    private static void UpdateProgress(ProgressBar bar, MemberReport status)
     {
-        var agent = status["haagent"] as JsonObject;
-        var backup = agent?["base_backup"] as JsonObject;
+        var agent = status.Document.GetField("haagent");
         bar.Update(
-            ValueParsers.ParseInteger(backup?["done_bytes"] ?? agent?["copied_bytes"]),
-            ValueParsers.ParseInteger(backup?["total_bytes"]),
-            status.Count == 0 ? "no response" : ValueParsers.GetText(agent?["problem"])
+            agent.GetInteger("base_backup", "done_bytes") ?? agent.GetInteger("copied_bytes"),
+            agent.GetInteger("base_backup", "total_bytes"),
+            status.Error is null ? status.Problem : "no response"
         );
     }
 }

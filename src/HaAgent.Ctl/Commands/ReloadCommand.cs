@@ -1,8 +1,8 @@
 using System.Globalization;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
 
 namespace HaAgent.Ctl.Commands;
@@ -27,43 +27,30 @@ internal sealed class ReloadCommand : CtlCommand
             Examples = [new CommandExample("reload batman n1", "Reload only n1.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = MemberSelection.PrintAndSelect(context, cluster, clusterName, MemberFilter.From(args));
-        if (!args.Has(CommonOptions.Force))
-        {
-            await MemberSelection.ConfirmAsync(context, "reload", members, cancellationToken);
-        }
-
+        var cluster = await context.Dcs.ReadAsync();
+        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
+        await MemberSelection.ConfirmAsync(context, "reload", members);
         var loopWait = ClusterConfig.From(cluster).LoopWaitSeconds;
         var report = new ActionReport(context);
         foreach (var member in members)
         {
-            var response = await context.Api.SendAsync(
-                HttpMethod.Post,
-                member,
-                "reload",
-                body: null,
-                MemberApi.DefaultTimeout,
-                cancellationToken
-            );
+            var response = await context.Api.SendAsync(HttpMethod.Post, member, "reload");
             report.Print(member, "reload", response, DescribeResponse(member, response, loopWait));
         }
 
         report.ThrowIfAnyUnreachable();
     }
 
-    private static string? DescribeResponse(Member member, MemberApiResult response, int loopWait) =>
+    private static string? DescribeResponse(Member member, MemberReply response, int loopWait) =>
         response switch
         {
-            MemberApiResult.Responded { StatusCode: 202 } => string.Create(
+            { Status: 202 } => string.Create(
                 CultureInfo.InvariantCulture,
                 $"Reload request received for member {member.Name} and will be processed within {loopWait} seconds"
             ),
-            MemberApiResult.Responded { StatusCode: 200 } => $"No changes to apply on member {member.Name}",
+            { Status: 200 } => $"No changes to apply on member {member.Name}",
             _ => null,
         };
 }

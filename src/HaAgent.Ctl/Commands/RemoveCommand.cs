@@ -30,33 +30,22 @@ internal sealed class RemoveCommand : CtlCommand
             Examples = [new CommandExample("remove batman", "Remove the cluster after up to three confirmations.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
-        context.Terminal.Out.Write(
-            MemberTable.Render(
-                cluster,
-                clusterName,
-                OutputFormats.Parse(args.GetText(CommonOptions.Format)),
-                useColor: context.UseColor
-            )
-        );
+        var cluster = await context.Dcs.ReadAsync();
+        MemberTable.Print(context, cluster, OutputFormats.Parse(args.GetText(CommonOptions.Format)));
 
         await RequireInputAsync(
             context,
             "Please confirm the cluster name to remove",
-            clusterName,
-            "Cluster names specified do not match",
-            cancellationToken
+            context.ClusterName,
+            "Cluster names specified do not match"
         );
         await RequireInputAsync(
             context,
-            $"You are about to remove all information in DCS for {clusterName}, please type: \"{ConfirmationPhrase}\"",
+            $"You are about to remove all information in DCS for {context.ClusterName}, please type: \"{ConfirmationPhrase}\"",
             ConfirmationPhrase,
-            $"You did not exactly type \"{ConfirmationPhrase}\"",
-            cancellationToken
+            $"You did not exactly type \"{ConfirmationPhrase}\""
         );
         if (!cluster.LeaderName.IsNone)
         {
@@ -64,36 +53,29 @@ internal sealed class RemoveCommand : CtlCommand
                 context,
                 "This cluster currently is healthy. Please specify the leader name to continue",
                 cluster.LeaderName.Value,
-                "You did not specify the current leader of the cluster",
-                cancellationToken
+                "You did not specify the current leader of the cluster"
             );
         }
 
-        var outcome = await dcs.DeleteAsync(cancellationToken);
+        var outcome = await context.Dcs.DeleteAsync();
         if (outcome == WriteOutcome.Denied)
         {
             throw new CtlException(
-                $"The DCS refused to remove {clusterName}: the DCS user or ACL token may not delete the cluster's keys."
+                $"The DCS refused to remove {context.ClusterName}: the DCS user or ACL token may not delete the cluster's keys."
             );
         }
 
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The DCS did not confirm that {clusterName} was removed. Check with the list command, then try again."
+                $"The DCS did not confirm that {context.ClusterName} was removed. Check with the list command, then try again."
             );
         }
     }
 
-    private static async Task RequireInputAsync(
-        CtlContext context,
-        string prompt,
-        string expected,
-        string errorMessage,
-        CancellationToken cancellationToken
-    )
+    private static async Task RequireInputAsync(CtlContext context, string prompt, string expected, string errorMessage)
     {
-        if (await context.Prompts.AskAsync(prompt, defaultValue: null, cancellationToken) != expected)
+        if (await context.Prompts.AskAsync(prompt, defaultValue: null) != expected)
         {
             throw new CtlException(errorMessage);
         }

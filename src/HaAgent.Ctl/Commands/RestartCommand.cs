@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -87,44 +88,27 @@ internal sealed class RestartCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var force = args.Has(CommonOptions.Force);
-        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(clusterName);
-        var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = MemberSelection.PrintAndSelect(context, cluster, clusterName, MemberFilter.From(args));
+        var cluster = await context.Dcs.ReadAsync();
+        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
 
-        var scheduleText = args.GetText(Scheduled);
-        if (scheduleText is null && !force)
-        {
-            var example = ScheduleText.FormatExample(context.Clock);
-            scheduleText = await context.Prompts.AskAsync(
-                $"When should the restart take place (e.g. {example}) ",
-                "now",
-                cancellationToken
-            );
-        }
-
-        var scheduledAt = ScheduleText.Parse(scheduleText, context.Clock);
+        var question = $"When should the restart take place (e.g. {ScheduleText.FormatExample(context.Clock)}) ";
+        var scheduledAt = ScheduleText.Parse(await context.GetOrAskAsync(Scheduled, question, "now"), context.Clock);
         members = FilterMembers(context, args, members, isImmediate: scheduledAt is null);
         if (members.Length == 0)
         {
             return;
         }
 
-        if (!force)
-        {
-            await ConfirmAsync(context, members, scheduledAt, args.Has(Pending), cancellationToken);
-        }
-
-        var request = await BuildRequestAsync(context, args, scheduledAt, cancellationToken);
-        if (scheduledAt is not null && ClusterConfig.From(cluster).IsPaused)
+        await ConfirmAsync(context, members, scheduledAt, args.Has(Pending));
+        var request = await BuildRequestAsync(context, args, scheduledAt);
+        if (scheduledAt is not null && ClusterConfig.From(cluster).Modes.IsPaused)
         {
             throw new CtlException("Can't schedule restart in the paused state");
         }
 
-        await SendAsync(context, members, request, isScheduled: scheduledAt is not null, force, cancellationToken);
+        await SendAsync(context, members, request, isScheduled: scheduledAt is not null);
     }
 
     /// <summary>
@@ -149,13 +133,12 @@ internal sealed class RestartCommand : CtlCommand
         CtlContext context,
         Member[] members,
         DateTimeOffset? scheduledAt,
-        bool pendingOnly,
-        CancellationToken cancellationToken
+        bool pendingOnly
     )
     {
         if (scheduledAt is not { } time)
         {
-            await MemberSelection.ConfirmAsync(context, "restart", members, cancellationToken);
+            await MemberSelection.ConfirmAsync(context, "restart", members);
             return;
         }
 
@@ -164,71 +147,41 @@ internal sealed class RestartCommand : CtlCommand
             ? "The nodes needing a restart will be identified at the scheduled time, "
                 + "and might be different from the ones showing pending restart right now. Is this fine?"
             : $"Are you sure you want to schedule restart of members {names} at {IsoTime.FormatWithSpace(time)}?";
-        if (!await context.Prompts.ConfirmAsync(question, cancellationToken))
-        {
-            throw new CtlException("Aborted scheduled restart");
-        }
+        await context.ConfirmAsync(question, "Aborted scheduled restart");
     }
 
     private static async Task<JsonObject> BuildRequestAsync(
         CtlContext context,
         ParsedArguments args,
-        DateTimeOffset? scheduledAt,
-        CancellationToken cancellationToken
+        DateTimeOffset? scheduledAt
     )
     {
-        var version = args.GetText(PgVersion);
-        if (version is null && !args.Has(CommonOptions.Force))
-        {
-            // The prompt uses patronictl's wording.
-            version = await context.Prompts.AskAsync(
-                "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ",
-                defaultValue: "",
-                cancellationToken
-            );
-        }
-
-        var request = new JsonObject();
-        if (args.Has(Pending))
-        {
-            request["restart_pending"] = true;
-        }
-
-        if (!string.IsNullOrEmpty(version))
+        // The prompt uses patronictl's wording.
+        const string Question = "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ";
+        var version = await context.GetOrAskAsync(PgVersion, Question, defaultValue: "");
+        if (version.Length > 0)
         {
             PostgresVersionText.Validate(version);
-            request["postgres_version"] = version;
         }
 
-        if (scheduledAt is { } time)
+        return new JsonObject
         {
-            request["schedule"] = IsoTime.Format(time);
-        }
-
-        if (args.GetText(Timeout) is { } timeout)
-        {
-            request["timeout"] = timeout;
-        }
-
-        return request;
+            ["restart_pending"] = JsonText.Flag(args.Has(Pending)),
+            ["postgres_version"] = version.Length > 0 ? version : null,
+            ["schedule"] = scheduledAt is { } time ? IsoTime.Format(time) : null,
+            ["timeout"] = args.GetText(Timeout),
+        }.WithoutNulls();
     }
 
-    private static async Task SendAsync(
-        CtlContext context,
-        Member[] members,
-        JsonObject request,
-        bool isScheduled,
-        bool force,
-        CancellationToken cancellationToken
-    )
+    private static async Task SendAsync(CtlContext context, Member[] members, JsonObject request, bool isScheduled)
     {
         var report = new ActionReport(context);
         foreach (var member in members)
         {
             // A member can have only one scheduled restart. With --force, the new one replaces the old one.
-            if (isScheduled && force && RestartCancellation.HasScheduledRestart(member))
+            if (isScheduled && context.IsForced)
             {
-                await RestartCancellation.CancelAsync(context, report, member, quiet: true, cancellationToken);
+                await report.FlushRestartAsync(member, quiet: true);
             }
 
             var response = await context.Api.SendAsync(
@@ -236,23 +189,21 @@ internal sealed class RestartCommand : CtlCommand
                 member,
                 "restart",
                 request,
-                MemberApi.LongOperationTimeout,
-                cancellationToken
+                CtlMemberClient.LongOperationTimeout
             );
             report.Print(member, "restart", response, DescribeResponse(member, response));
-            await context.Terminal.Out.FlushAsync(cancellationToken); // the next restart may take minutes
+            await context.Terminal.Out.FlushAsync(); // the next restart may take minutes
         }
 
         report.ThrowIfAnyUnreachable();
     }
 
-    private static string? DescribeResponse(Member member, MemberApiResult response) =>
+    private static string? DescribeResponse(Member member, MemberReply response) =>
         response switch
         {
-            MemberApiResult.Responded { StatusCode: 200 } => $"Success: restart on member {member.Name}",
-            MemberApiResult.Responded { StatusCode: 202 } => $"Success: restart scheduled on member {member.Name}",
-            MemberApiResult.Responded { StatusCode: 409 } =>
-                $"Failed: another restart is already scheduled on member {member.Name}",
+            { Status: 200 } => $"Success: restart on member {member.Name}",
+            { Status: 202 } => $"Success: restart scheduled on member {member.Name}",
+            { Status: 409 } => $"Failed: another restart is already scheduled on member {member.Name}",
             _ => null,
         };
 }

@@ -25,6 +25,6 @@ internal sealed class ResumeCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        MaintenanceMode.SetAsync(context, args, pause: false, cancellationToken);
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        MaintenanceMode.SetAsync(context, args, pause: false);
 }

@@ -20,10 +20,9 @@ internal sealed class ShowConfigCommand : CtlCommand
             Examples = [new CommandExample("show-config batman", "Print the configuration as YAML.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
-        var cluster = await dcs.ReadAsync(cancellationToken);
+        var cluster = await context.Dcs.ReadAsync();
         if (cluster.Config is { } config)
         {
             context.Terminal.WriteLine(StoredConfig.ToYaml(StoredConfig.Parse(config)));

@@ -72,7 +72,7 @@ internal sealed class SwitchoverCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         if (args.Has(DryRunReport.Option))
         {
@@ -82,25 +82,16 @@ internal sealed class SwitchoverCommand : CtlCommand
                 ScheduleText.Parse(args.GetText(Scheduled), context.Clock),
                 args.Has(AllowSlotLoss)
             );
-            await DryRunReport.RunAsync(args, context, request, cancellationToken);
+            await DryRunReport.RunAsync(args, context, request);
             return;
         }
 
-        var force = args.Has(CommonOptions.Force);
-        await using var change = await LeaderChange.BeginAsync(context, "switchover", args, cancellationToken);
-        var leader = await GetLeaderAsync(args.GetText(Leader), change, force, cancellationToken);
-        var candidate = await change.GetCandidateAsync(
-            args.GetText(LeaderChange.CandidateOption),
-            force,
-            cancellationToken
-        );
-        if (candidate is not null)
-        {
-            change.CheckCandidate(candidate);
-        }
-
-        var scheduledAt = await GetScheduleAsync(context, args.GetText(Scheduled), force, cancellationToken);
-        if (scheduledAt is not null && change.Config.IsPaused)
+        var change = await LeaderChange.BeginAsync(context, "switchover");
+        var leader = await GetLeaderAsync(context, change);
+        var candidate = await change.GetCandidateAsync();
+        var question = $"When should the switchover take place (e.g. {ScheduleText.FormatExample(context.Clock)} ) ";
+        var scheduledAt = ScheduleText.Parse(await context.GetOrAskAsync(Scheduled, question, "now"), context.Clock);
+        if (scheduledAt is not null && change.Config.Modes.IsPaused)
         {
             throw new CtlException("Can't schedule switchover in the paused state");
         }
@@ -109,58 +100,21 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (scheduledAt is null)
         {
             // For a scheduled switchover, the leader checks the slots later.
-            await change.CheckSlotsAsync(candidate, cancellationToken);
+            await change.CheckSlotsAsync(candidate);
         }
 
         change.WarnOfSlotLoss(candidate);
-        if (!force)
-        {
-            await change.ConfirmAsync(scheduledAt, cancellationToken);
-        }
-
-        await change.SubmitAsync(leader, candidate, scheduledAt, cancellationToken);
+        await change.ConfirmAsync(scheduledAt);
+        await change.SubmitAsync(leader, candidate, scheduledAt);
     }
 
-    private static async Task<Member> GetLeaderAsync(
-        string? given,
-        LeaderChange change,
-        bool force,
-        CancellationToken cancellationToken
-    )
+    private static async Task<Member> GetLeaderAsync(CtlContext context, LeaderChange change)
     {
-        if (change.Cluster.LeaderMember is not { } leader)
-        {
-            throw new CtlException("This cluster has no leader");
-        }
-
-        if (given is null && !force)
-        {
-            var role = change.Config.IsStandbyCluster ? "Standby Leader" : "Primary";
-            given = await change.Context.Prompts.AskAsync(role, leader.Name.Value, cancellationToken);
-        }
-
-        return given is null || given == leader.Name.Value
+        var leader = change.Cluster.LeaderMember ?? throw new CtlException("This cluster has no leader");
+        var role = change.Config.Modes.IsStandbyCluster ? "Standby Leader" : "Primary";
+        var given = await context.GetOrAskAsync(Leader, role, leader.Name.Value);
+        return given == leader.Name.Value
             ? leader
-            : throw new CtlException($"Member {given} is not the leader of cluster {change.ClusterName}");
-    }
-
-    private static async Task<DateTimeOffset?> GetScheduleAsync(
-        CtlContext context,
-        string? given,
-        bool force,
-        CancellationToken cancellationToken
-    )
-    {
-        if (given is null && !force)
-        {
-            var example = ScheduleText.FormatExample(context.Clock);
-            given = await context.Prompts.AskAsync(
-                $"When should the switchover take place (e.g. {example} ) ",
-                "now",
-                cancellationToken
-            );
-        }
-
-        return ScheduleText.Parse(given, context.Clock);
+            : throw new CtlException($"Member {given} is not the leader of cluster {context.ClusterName}");
     }
 }

@@ -1,6 +1,5 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
@@ -24,13 +23,6 @@ internal sealed class TopologyCommand : CtlCommand
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        WatchLoop.RunAsync(
-            context,
-            WatchLoop.GetInterval(args),
-            args.GetAll(CommonOptions.Clusters),
-            showTimestamp: false,
-            (cluster, name) => MemberTable.Render(cluster, name, OutputFormat.Topology, useColor: context.UseColor),
-            cancellationToken
-        );
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        WatchLoop.ListAsync(context, args, OutputFormat.Topology);
 }

@@ -1,12 +1,12 @@
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Execution;
-using HaAgent.Model.Cluster;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>
-/// Prints the member tables of clusters, either once or repeatedly until the operator interrupts the command.
+/// Prints the output of a command, either once or repeatedly until the operator interrupts the command.
 /// </summary>
 internal static class WatchLoop
 {
@@ -14,7 +14,7 @@ internal static class WatchLoop
     private const double MaxIntervalSeconds = 24 * 60 * 60;
 
     /// <summary>Returns the interval given by <c>--watch</c> or <c>-W</c>, or null to print only once.</summary>
-    public static TimeSpan? GetInterval(ParsedArguments args)
+    private static TimeSpan? GetInterval(ParsedArguments args)
     {
         if (args.GetNumber(CommonOptions.Watch) is { } seconds)
         {
@@ -24,87 +24,57 @@ internal static class WatchLoop
         return args.Has(CommonOptions.Refresh) ? TimeSpan.FromSeconds(DefaultIntervalSeconds) : null;
     }
 
-    /// <summary>Reads and prints the clusters.</summary>
-    /// <param name="clusterNames">The cluster names. If there are none, the <c>scope</c> setting is used.</param>
-    public static async Task RunAsync(
+    /// <summary>Prints once, or at the interval that the command line gives.</summary>
+    public static async Task RepeatAsync(CtlContext context, ParsedArguments args, Func<Task> print)
+    {
+        await print();
+        while (GetInterval(args) is { } interval)
+        {
+            await context.SleepAsync(interval);
+            await print();
+        }
+    }
+
+    /// <summary>Prints the members of the named clusters, or else of the <c>scope</c> setting.</summary>
+    public static async Task ListAsync(
         CtlContext context,
-        TimeSpan? interval,
-        string[] clusterNames,
-        bool showTimestamp,
-        Func<ClusterState, string, string> render,
-        CancellationToken cancellationToken
+        ParsedArguments args,
+        OutputFormat format,
+        bool extended = false,
+        bool showTimestamp = false
     )
     {
-        var names = clusterNames.Length == 0 && context.Settings.Scope is { } scope ? [scope] : clusterNames;
+        var given = args.GetAll(CommonOptions.Clusters);
+        var names = given.Length == 0 && context.Settings.Scope is { } scope ? [scope] : given;
         if (names.Length == 0)
         {
             context.Log.Warning("Listing members: No cluster names were provided");
             return;
         }
 
-        var dcsClients = names.Select(context.OpenDcs).ToArray();
-        try
+        await RepeatAsync(context, args, PrintAsync);
+
+        async Task PrintAsync()
         {
-            await PrintAsync(
-                context,
-                names,
-                dcsClients,
-                showTimestamp,
-                render,
-                clearScreen: interval is not null,
-                cancellationToken
-            );
-            while (interval is { } delay)
+            var tables = new List<string>();
+            foreach (var name in names)
             {
-                await Task.Delay(delay, context.Clock, cancellationToken);
-                await PrintAsync(
-                    context,
-                    names,
-                    dcsClients,
-                    showTimestamp,
-                    render,
-                    clearScreen: true,
-                    cancellationToken
-                );
+                var cluster = await context.GetDcs(name).ReadAsync();
+                tables.Add(MemberTable.Render(cluster, name, format, extended, context.UseColor));
             }
-        }
-        finally
-        {
-            foreach (var dcs in dcsClients)
+
+            // Clear the screen only now, so that it is not blank during a slow DCS read.
+            if (GetInterval(args) is not null)
             {
-                await dcs.DisposeAsync();
+                context.Terminal.Clear();
             }
-        }
-    }
 
-    private static async Task PrintAsync(
-        CtlContext context,
-        string[] names,
-        ClusterDcs[] dcsClients,
-        bool showTimestamp,
-        Func<ClusterState, string, string> render,
-        bool clearScreen,
-        CancellationToken cancellationToken
-    )
-    {
-        var tables = new List<string>();
-        foreach (var (name, dcs) in names.Zip(dcsClients))
-        {
-            tables.Add(render(await dcs.ReadAsync(cancellationToken), name));
-        }
+            if (showTimestamp)
+            {
+                context.Terminal.WriteLine(context.FormatCurrentTime());
+            }
 
-        // Clear the screen only after all reads have finished, so that the screen is not blank during a slow DCS read.
-        if (clearScreen)
-        {
-            context.Terminal.Clear();
+            tables.ForEach(context.Terminal.Out.Write);
         }
-
-        if (showTimestamp)
-        {
-            context.Terminal.WriteLine(context.FormatCurrentTime());
-        }
-
-        tables.ForEach(context.Terminal.Out.Write);
-        await context.Terminal.Out.FlushAsync(cancellationToken);
     }
 }

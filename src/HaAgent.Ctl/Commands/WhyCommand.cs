@@ -5,7 +5,6 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -49,17 +48,17 @@ internal sealed class WhyCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var (first, second) = (args.GetFirst(CommonOptions.OptionalCluster), args.GetFirst(MemberName));
         var scope = context.Settings.Scope;
         var mayBeMember = second is null && first is not null && scope is not null && first != scope;
-        var (clusterName, member) = mayBeMember ? (scope!, first) : (context.ResolveClusterName(first), second);
-        var cluster = await ReadOrExplainFailureAsync(args, context, clusterName, cancellationToken);
+        var (clusterName, member) = mayBeMember ? (scope!, first) : (context.ClusterName, second);
+        var cluster = await ReadOrExplainFailureAsync(args, context, clusterName);
         if (mayBeMember && !HasMember(cluster, member))
         {
             // The name is not null, because it may be a member.
-            var other = await ReadOrExplainFailureAsync(args, context, first!, cancellationToken);
+            var other = await ReadOrExplainFailureAsync(args, context, first!);
             (cluster, clusterName, member) = Exists(other) ? (other, first!, null) : (cluster, clusterName, member);
         }
 
@@ -76,9 +75,7 @@ internal sealed class WhyCommand : CtlCommand
             );
         }
 
-        var explanation = ClusterExplainer.Explain(
-            await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken)
-        );
+        var explanation = ClusterExplainer.Explain(await MemberSurvey.CollectAsync(context, cluster));
         Print(
             args,
             context,
@@ -99,19 +96,18 @@ internal sealed class WhyCommand : CtlCommand
     private static async Task<ClusterState> ReadOrExplainFailureAsync(
         ParsedArguments args,
         CtlContext context,
-        string clusterName,
-        CancellationToken cancellationToken
+        string clusterName
     )
     {
-        await using var dcs = context.OpenDcs(clusterName);
+        var dcs = context.GetDcs(clusterName);
         try
         {
-            return await dcs.ReadAsync(cancellationToken);
+            return await dcs.ReadAsync();
         }
         catch (CtlException failure)
         {
             var url = clusterName == context.Settings.Scope ? context.Settings.FindLocalApiUrl() : null;
-            var reports = url is null ? [] : await MemberSurvey.FetchThroughAsync(context.Api, url, cancellationToken);
+            var reports = url is null ? [] : await MemberSurvey.FetchThroughAsync(context, url);
             Print(args, context, ClusterExplainer.ExplainWithoutDcs(failure.Message, reports));
             throw new CtlException(
                 url is null

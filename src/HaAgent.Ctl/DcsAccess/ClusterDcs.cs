@@ -10,7 +10,8 @@ namespace HaAgent.Ctl.DcsAccess;
 /// A view of one cluster's DCS connection that gives each request a timeout, and turns a failed read into an error
 /// message.
 /// </summary>
-internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncDisposable
+internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock, CancellationToken cancellationToken)
+    : IAsyncDisposable
 {
     /// <summary>The timeout of each request. It is long enough to outlast a leader election in the DCS.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
@@ -32,7 +33,7 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncD
     /// Reads a linearizable snapshot of the cluster. The snapshot is empty if the cluster does not exist.
     /// </summary>
     /// <exception cref="CtlException">The DCS is unavailable.</exception>
-    public async Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
+    public async Task<ClusterState> ReadAsync()
     {
         await HostLookups.WaitAsync(cancellationToken);
         var reading = await dcs.ReadFreshAsync(Deadline, cancellationToken);
@@ -56,19 +57,24 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock) : IAsyncD
     }
 
     /// <inheritdoc cref="IDcsRecords.WriteAsync"/>
-    public Task<WriteOutcome> WriteAsync(
-        DcsRecord record,
-        string value,
-        DcsVersion? expected,
-        CancellationToken cancellationToken
-    ) => dcs.WriteAsync(record, value, expected, Deadline, cancellationToken);
+    public Task<WriteOutcome> WriteAsync(DcsRecord record, string value, DcsVersion? expected) =>
+        dcs.WriteAsync(record, value, expected, Deadline, cancellationToken);
+
+    /// <summary>Writes a record, or fails the command.</summary>
+    /// <param name="subject">Completes the error message "The DCS did not confirm ...".</param>
+    public async Task WriteOrFailAsync(DcsRecord record, string value, DcsVersion? expected, string subject)
+    {
+        if (await WriteAsync(record, value, expected) != WriteOutcome.Written)
+        {
+            throw new CtlException($"The DCS did not confirm {subject}. Check with the list command, then try again.");
+        }
+    }
 
     /// <inheritdoc cref="IOperatorDcs.SurveyAsync"/>
-    public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) => dcs.SurveyAsync(cancellationToken);
+    public Task<DcsSurvey> SurveyAsync() => dcs.SurveyAsync(cancellationToken);
 
     /// <summary>Deletes all keys of the cluster.</summary>
-    public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken) =>
-        dcs.DeleteClusterAsync(Deadline, cancellationToken);
+    public Task<WriteOutcome> DeleteAsync() => dcs.DeleteClusterAsync(Deadline, cancellationToken);
 
     public ValueTask DisposeAsync() => dcs.DisposeAsync();
 }

@@ -1,9 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
@@ -27,8 +25,7 @@ internal static class ChangeValidator
         CtlContext context,
         ClusterState cluster,
         JsonObject before,
-        JsonObject after,
-        CancellationToken cancellationToken
+        JsonObject after
     )
     {
         var changes = DynamicDocument.CreatePatch(before, after);
@@ -51,7 +48,7 @@ internal static class ChangeValidator
 
         if (GetSettingsToValidateOnMember(changes) is { Count: > 0 } settings)
         {
-            await ValidateOnMemberAsync(context, cluster, settings, cancellationToken);
+            await ValidateOnMemberAsync(context, cluster, settings);
         }
 
         WarnAboutOverriddenSettings(context, validated.Document, changes);
@@ -112,33 +109,22 @@ internal static class ChangeValidator
     /// cannot do that itself, because PostgreSQL might not be installed on this host. If no member can validate the
     /// settings, they are accepted.
     /// </summary>
-    private static async Task ValidateOnMemberAsync(
-        CtlContext context,
-        ClusterState cluster,
-        JsonObject settings,
-        CancellationToken cancellationToken
-    )
+    private static async Task ValidateOnMemberAsync(CtlContext context, ClusterState cluster, JsonObject settings)
     {
         var body = new JsonObject { ["postgresql"] = settings };
         var failures = new List<string>();
-        foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
+        foreach (var member in MemberSelection.LeaderFirst(cluster).Where(member => member.RunsHaAgent))
         {
-            var response = await context.Api.SendAsync(
-                HttpMethod.Post,
-                member,
-                "check-config",
-                body,
-                MemberTimeout,
-                cancellationToken
-            );
+            var response = await context.Api.SendAsync(HttpMethod.Post, member, "check-config", body, MemberTimeout);
             switch (response)
             {
-                case MemberApiResult.Responded { StatusCode: 200 }:
+                case { Status: 200 }:
                     return;
-                case MemberApiResult.Responded { StatusCode: 422, Body: var lines }:
+                case { Status: 422, Text: var lines }:
                     throw CreateRejection(lines.TrimEnd());
                 default:
-                    failures.Add($"{member.Name}: {Describe(response)}");
+                    var problem = response.Status is { } code ? $"status code={code}" : response.Text;
+                    failures.Add($"{member.Name}: {problem}");
                     break;
             }
         }
@@ -154,15 +140,4 @@ internal static class ChangeValidator
 
     private static bool IsParameterSection(string key) =>
         key == "recovery_conf" || key.StartsWith("parameters", StringComparison.Ordinal);
-
-    private static bool RunsHaAgent(Member member) => LenientJson.ParseObject(member.Raw).ContainsKey("haagent");
-
-    private static string Describe(MemberApiResult response) =>
-        response switch
-        {
-            MemberApiResult.Responded received => FormattableString.Invariant($"status code={received.StatusCode}"),
-            MemberApiResult.Unreachable(var reason) => reason,
-            MemberApiResult.NoResponse(var reason) => reason,
-            _ => throw new System.Diagnostics.UnreachableException(),
-        };
 }

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
@@ -17,15 +16,10 @@ internal static class ChangeAnnouncement
 
     /// <summary>Announces the change to all HaAgent members, and waits for the first to accept. Never fails.</summary>
     /// <param name="subject">See <see cref="RequestSubjects"/>.</param>
-    public static async Task SendAsync(
-        CtlContext context,
-        ClusterState cluster,
-        string subject,
-        CancellationToken cancellationToken
-    )
+    public static async Task SendAsync(CtlContext context, ClusterState cluster, string subject)
     {
         var members = cluster.Members.Where(member => member.RunsHaAgent);
-        var requests = members.Select(member => TrySendAsync(context, member, subject, cancellationToken)).ToList();
+        var requests = members.Select(member => TrySendAsync(context, member, subject)).ToList();
         await foreach (var request in Task.WhenEach(requests))
         {
             if (await request)
@@ -40,25 +34,13 @@ internal static class ChangeAnnouncement
         }
     }
 
-    private static async Task<bool> TrySendAsync(
-        CtlContext context,
-        Member member,
-        string subject,
-        CancellationToken cancellationToken
-    )
+    private static async Task<bool> TrySendAsync(CtlContext context, Member member, string subject)
     {
         try
         {
             var body = new JsonObject { ["subject"] = subject };
-            return await context.Api.SendAsync(
-                HttpMethod.Post,
-                member,
-                MemberNotes.Path,
-                body,
-                Timeout,
-                cancellationToken
-            )
-                is MemberApiResult.Responded { StatusCode: 200 };
+            return await context.Api.SendAsync(HttpMethod.Post, member, MemberNotes.Path, body, Timeout)
+                is { Status: 200 };
         }
         catch (ConfigurationException)
         {

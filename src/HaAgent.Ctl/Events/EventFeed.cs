@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.Interaction;
-using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -10,7 +10,7 @@ using HaAgent.Model.Formats;
 namespace HaAgent.Ctl.Events;
 
 /// <summary>Reads the journals of the members, and returns each event once. Warns of whatever is missing.</summary>
-internal sealed class EventFeed(MemberApi api, CtlLog log, TimeProvider clock)
+internal sealed class EventFeed(MemberClient api, CtlLog log, TimeProvider clock)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
@@ -73,18 +73,12 @@ internal sealed class EventFeed(MemberApi api, CtlLog log, TimeProvider clock)
         }
 
         var endpoint = string.Create(CultureInfo.InvariantCulture, $"{EventPage.Path}?after={cursor}");
-        return await api.GetOnceAsync(member, endpoint, RequestTimeout, cancellationToken) switch
+        var reply = await api.GetAsync(member, endpoint, RequestTimeout, cancellationToken);
+        return reply.Status switch
         {
-            MemberApiResult.Responded(_, var body) when EventPage.Parse(body) is { } page => (page, page.Problem),
-            MemberApiResult.Responded(var code, _) => (
-                null,
-                FormattableString.Invariant(
-                    $"its events are missing, because it returned no journal (status code={code})"
-                )
-            ),
-            MemberApiResult.Unreachable(var reason) => (null, $"its events are missing: {reason}"),
-            MemberApiResult.NoResponse(var reason) => (null, $"its events are missing: {reason}"),
-            _ => throw new System.Diagnostics.UnreachableException(),
+            null => (null, $"its events are missing: {reply.Text}"),
+            _ when EventPage.Parse(reply.Text) is { } page => (page, page.Problem),
+            _ => (null, $"its events are missing, because it returned no journal (status code={reply.Status})"),
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Configuration.Options;
+using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Interaction;
@@ -12,44 +13,29 @@ using HaAgent.Model.Values;
 namespace HaAgent.Ctl.Execution;
 
 /// <summary>Gives a command access to the terminal, the clock, the configuration, the DCS and the members.</summary>
-internal sealed class CtlContext : IDisposable
+internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArguments args) : IAsyncDisposable
 {
-    private readonly ICtlSources _sources;
-    private readonly GlobalOptions _options;
+    private readonly Dictionary<string, ClusterDcs> _connections = [];
     private CtlSettings? _settings;
-    private MemberApi? _api;
-
-    public CtlContext(CtlHost host, GlobalOptions options)
-    {
-        _sources = host.Sources;
-        _options = options;
-        ProgramName = host.ProgramName;
-        Terminal = host.Terminal;
-        Clock = host.Clock;
-        GetVariable = host.GetVariable;
-        Log = new CtlLog(host.Terminal.Error, host.Clock, host.GetVariable);
-        Prompts = new Prompter(host.Terminal);
-        Interrupts = host.Interrupts;
-        Sql = host.Sql;
-    }
+    private CtlMemberClient? _api;
 
     /// <summary>The name under which the program was invoked.</summary>
-    public string ProgramName { get; }
-    public Terminal Terminal { get; }
-    public TimeProvider Clock { get; }
+    public string ProgramName => host.ProgramName;
+    public Terminal Terminal => host.Terminal;
+    public TimeProvider Clock => host.Clock;
 
     /// <summary>Returns the value of an environment variable, or null if it is not set.</summary>
-    public Func<string, string?> GetVariable { get; }
+    public Func<string, string?> GetVariable => host.GetVariable;
 
     /// <summary>The value of <c>--reason</c>; null if the option is absent.</summary>
     public string? Reason { get; init; }
 
     /// <inheritdoc cref="AnsiColor.IsEnabled"/>
     public bool UseColor => AnsiColor.IsEnabled(Terminal, GetVariable);
-    public CtlLog Log { get; }
-    public Prompter Prompts { get; }
-    public InterruptHandler Interrupts { get; }
-    public IQueryRunner Sql { get; }
+    public CtlLog Log { get; } = new(host.Terminal.Error, host.Clock, host.GetVariable);
+    public Prompter Prompts { get; } = new(host.Terminal, host.Interrupts.Token);
+    public InterruptHandler Interrupts => host.Interrupts;
+    public IQueryRunner Sql => host.Sql;
 
     /// <summary>The exit code of the program if the command returns without an exception.</summary>
     public int ExitCode { get; set; }
@@ -58,25 +44,28 @@ internal sealed class CtlContext : IDisposable
     /// The local configuration of <c>haagentctl</c>. It is loaded on first use, because some commands need no
     /// configuration.
     /// </summary>
-    public CtlSettings Settings => _settings ??= _sources.LoadSettings(_options, Log);
+    public CtlSettings Settings => _settings ??= host.Sources.LoadSettings(options, Log);
 
-    public MemberApi Api =>
-        _api ??= new MemberApi(Settings.ReadTls(), Clock)
+    public CtlMemberClient Api =>
+        _api ??= new CtlMemberClient(Settings.ReadTls(), Clock, Cancellation)
         {
             Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
             Origin = new RequestOrigin(GetOperatorName(), Address: null, Reason),
         };
 
-    public ClusterDcs OpenDcs(string clusterName) =>
-        Settings.HasCitus
-            ? throw new CtlException(
-                "Citus clusters are not supported in this version. Remove the citus section from the configuration."
-            )
-            : _sources.OpenDcs(Settings, clusterName);
+    /// <summary>Canceled by Ctrl-C. The DCS connections, the member client and the prompts observe it.</summary>
+    public CancellationToken Cancellation => Interrupts.Token;
 
-    /// <summary>Returns the given cluster name, or the <c>scope</c> setting if none was given.</summary>
-    public string ResolveClusterName(string? given) =>
-        given
+    /// <summary>Whether <c>--force</c> was given.</summary>
+    public bool IsForced => args.Has(CommonOptions.Force);
+
+    /// <summary>The connection to the cluster named <see cref="ClusterName"/>.</summary>
+    public ClusterDcs Dcs => GetDcs(ClusterName);
+
+    /// <summary>The cluster named on the command line, or else the <c>scope</c> setting.</summary>
+    public string ClusterName =>
+        args.GetFirst(CommonOptions.Cluster)
+        ?? args.GetFirst(CommonOptions.OptionalCluster)
         ?? Settings.Scope
         ?? throw new CtlException(
             "No cluster name was given and the configuration has no scope. Name the cluster, or set scope."
@@ -89,7 +78,50 @@ internal sealed class CtlContext : IDisposable
         return Clock.GetLocalNow().ToString("yyyy-MM-dd HH:mm:ss" + fraction, CultureInfo.InvariantCulture);
     }
 
-    public void Dispose() => _api?.Dispose();
+    /// <summary>Returns the connection to a cluster, which stays open until the command ends.</summary>
+    public ClusterDcs GetDcs(string name)
+    {
+        if (Settings.HasCitus)
+        {
+            throw new CtlException(
+                "Citus clusters are not supported in this version. Remove the citus section from the configuration."
+            );
+        }
+
+        return _connections.TryGetValue(name, out var dcs)
+            ? dcs
+            : _connections[name] = host.Sources.OpenDcs(Settings, name, Cancellation);
+    }
+
+    /// <summary>Asks for confirmation, unless <c>--force</c> was given.</summary>
+    /// <exception cref="CtlException">The operator declined. The message is <paramref name="error"/>.</exception>
+    public async Task ConfirmAsync(string question, string error)
+    {
+        if (!IsForced && !await Prompts.ConfirmAsync(question))
+        {
+            throw new CtlException(error);
+        }
+    }
+
+    /// <summary>Returns the value of an option. Prompts for a missing one, unless <c>--force</c> was given.</summary>
+    public async Task<string> GetOrAskAsync(OptionSpec option, string question, string defaultValue) =>
+        args.GetText(option) ?? (IsForced ? defaultValue : await Prompts.AskAsync(question, defaultValue));
+
+    /// <summary>Shows the output so far, and waits for the next poll.</summary>
+    public async Task SleepAsync(TimeSpan interval)
+    {
+        await Terminal.Out.FlushAsync(Cancellation);
+        await Task.Delay(interval, Clock, Cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _api?.Dispose();
+        foreach (var dcs in _connections.Values)
+        {
+            await dcs.DisposeAsync();
+        }
+    }
 
     /// <summary>
     /// Prefers the user who ran <c>sudo</c> to the account, such as postgres, that many operators share.

@@ -8,13 +8,13 @@ internal static class InputFile
     /// <summary>Returns the contents of the file.</summary>
     /// <param name="file">A path, or <c>-</c> for stdin.</param>
     /// <exception cref="CtlException">The file cannot be read.</exception>
-    public static async Task<string> ReadAsync(CtlContext context, string file, CancellationToken cancellationToken)
+    public static async Task<string> ReadAsync(CtlContext context, string file)
     {
         try
         {
             return file == "-"
-                ? await context.Terminal.ReadToEndAsync(cancellationToken)
-                : await File.ReadAllTextAsync(file, cancellationToken);
+                ? await context.Terminal.ReadToEndAsync(context.Cancellation)
+                : await File.ReadAllTextAsync(file, context.Cancellation);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -48,16 +48,11 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
 
     private static string FormatStatsSocket(HaProxySocket socket) =>
         socket.Path is { } path
-            ? $"    stats socket {Quote(path)} mode 660 group postgres level admin"
+            ? $"    stats socket {ShellArguments.Quote(path)} mode 660 group postgres level admin"
             : $"    stats socket {GetInternalAddress(socket)} level admin";
 
     /// <summary>A <c>stats socket</c> cannot filter its clients, so a TCP socket is a proxy to this address.</summary>
     private static string GetInternalAddress(HaProxySocket socket) => Invariant($"abns@haagent-admin-{socket.Port}");
-
-    private static string Quote(string text) =>
-        text.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '-' or '_' or '@')
-            ? text
-            : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private IEnumerable<string> FormatAdminListener(HaProxySocket socket) =>
         [
@@ -137,7 +132,7 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
     private IEnumerable<string> GetTlsOptions(string host)
     {
         yield return layout.CaFile is { } caFile
-            ? $"check-ssl verify required ca-file {Quote(caFile)}"
+            ? $"check-ssl verify required ca-file {ShellArguments.Quote(caFile)}"
             : "check-ssl verify none";
 
         // HAProxy cannot compare an IP address with a certificate.
@@ -148,7 +143,7 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
 
         if (layout.ClientCertificate is { } certificate)
         {
-            yield return $"crt {Quote(certificate)}";
+            yield return $"crt {ShellArguments.Quote(certificate)}";
         }
     }
 

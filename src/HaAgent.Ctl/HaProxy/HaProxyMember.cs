@@ -1,7 +1,5 @@
-using System.Text.Json.Nodes;
+using HaAgent.Client.Members;
 using HaAgent.Configuration.Options;
-using HaAgent.Ctl.DcsAccess;
-using HaAgent.Ctl.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 
@@ -18,7 +16,7 @@ internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAd
     /// </param>
     public static HaProxyMember? From(Member member, int? poolerPort)
     {
-        var record = LenientJson.ParseObject(member.Raw);
+        var record = member.ParseRecord();
         var usesTls = member.ApiUrl?.StartsWith("https://", StringComparison.OrdinalIgnoreCase) == true;
         var server = ParseAddress(member.ConnUrl, 5432);
         if (server is null || ParseAddress(member.ApiUrl, usesTls ? 443 : 80) is not { } api)
@@ -28,10 +26,10 @@ internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAd
 
         if (poolerPort is { } port)
         {
-            server = ParseAddress(ValueParsers.GetText(record["proxy_url"]), port) ?? server with { Port = port };
+            server = ParseAddress(record.GetText("proxy_url"), port) ?? server with { Port = port };
         }
 
-        var agentPort = ValueParsers.ParseInteger((record["haagent"] as JsonObject)?["agent_check_port"]);
+        var agentPort = record.GetInteger("haagent", "agent_check_port");
         return new HaProxyMember(
             HaProxyBackend.ToIdentifier(member.Name.Value),
             server,

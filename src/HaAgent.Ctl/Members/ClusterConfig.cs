@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Client.Members;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -24,18 +25,24 @@ internal sealed class ClusterConfig
         _cluster = cluster;
         _validated = CheckedConfig.Validate(cluster.Config is { } stored ? StoredConfig.Parse(stored) : []);
         _config = _validated.Document;
+        var modes = ClusterModes.Read(_config);
+        Modes = modes with
+        {
+            IsPaused = HasInvalidPause ? cluster.Members.Any(member => member.Pause) : modes.IsPaused,
+            IsSynchronous = IsInvalid("synchronous_mode") ? cluster.Sync.IsActive : modes.IsSynchronous,
+            IsStandbyCluster = IsInvalid("standby_cluster")
+                ? cluster.LeaderMember?.Role == PostgresRole.StandbyLeader
+                : modes.IsStandbyCluster,
+        };
     }
 
     public bool HasInvalidPause => IsInvalid("pause");
 
     /// <summary>
-    /// Whether maintenance mode is on. If the <c>pause</c> setting is invalid, the pause flags that the members publish
-    /// in the DCS are used, because only the members know the last valid value.
+    /// The modes of the cluster. That of an invalid setting is derived from the members' keys, because only the
+    /// members know the last valid value.
     /// </summary>
-    public bool IsPaused =>
-        HasInvalidPause
-            ? _cluster.Members.Any(member => member.Pause)
-            : ValueParsers.ParseBool(_config["pause"]) == true;
+    public ClusterModes Modes { get; }
 
     public int LoopWaitSeconds =>
         (int)
@@ -44,19 +51,6 @@ internal sealed class ClusterConfig
                 1,
                 MaxLoopWaitSeconds
             );
-
-    public bool IsQuorumMode =>
-        string.Equals(ValueParsers.GetText(_config["synchronous_mode"]), "quorum", StringComparison.OrdinalIgnoreCase);
-
-    public bool IsSynchronousMode =>
-        IsInvalid("synchronous_mode")
-            ? _cluster.Sync.IsActive
-            : IsQuorumMode || ValueParsers.ParseBool(_config["synchronous_mode"]) == true;
-
-    public bool IsStandbyCluster =>
-        IsInvalid("standby_cluster")
-            ? _cluster.LeaderMember?.Role == PostgresRole.StandbyLeader
-            : StandbyCluster.FindSection(_config) is not null;
 
     /// <summary>The settings as an agent would parse them; null if an agent would reject them.</summary>
     public HaSettings? Settings =>
@@ -100,7 +94,7 @@ internal sealed class ClusterConfig
 
     private string? FindShortTimingObstacle(Timing timing)
     {
-        if (_cluster.Members.FirstOrDefault(member => !member.SupportsShortTiming) is { } unsupported)
+        if (_cluster.Members.FirstOrDefault(member => !member.RunsHaAgent) is { } unsupported)
         {
             return TimingStatus.DescribeBlockingMember(unsupported.Name, isRegistered: true);
         }
@@ -122,17 +116,13 @@ internal sealed class ClusterConfig
         return leader.ShortTtl == timing.Ttl ? null : $"the leader {leader.Name} does not use it yet";
     }
 
-    private static NodeName GetBlockerReportedBy(Member member)
-    {
-        var reported = (LenientJson.ParseObject(member.Raw)["haagent"] as JsonObject)?["short_ttl_blocked_by"];
-        return ValueParsers.GetText(reported) is { } name && PrintableText.IsName(name) ? new NodeName(name) : default;
-    }
+    private static NodeName GetBlockerReportedBy(Member member) =>
+        member.ParseRecord().GetText("haagent", "short_ttl_blocked_by") is { } name && PrintableText.IsName(name)
+            ? new NodeName(name)
+            : default;
 
-    private static IEnumerable<string> GetInvalidSettingsReportedBy(Member member)
-    {
-        var reported = (LenientJson.ParseObject(member.Raw)["haagent"] as JsonObject)?["invalid_settings"] as JsonArray;
-        return ValueParsers.ParseList(reported).Where(line => PrintableText.IsPrintable(line));
-    }
+    private static IEnumerable<string> GetInvalidSettingsReportedBy(Member member) =>
+        member.ParseRecord().GetTexts("haagent", "invalid_settings").Where(line => PrintableText.IsPrintable(line));
 
     private bool IsInvalid(string name) => _validated.Invalid.Any(setting => setting.Path[0] == name);
 }

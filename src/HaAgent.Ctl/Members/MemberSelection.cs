@@ -39,21 +39,16 @@ internal static class MemberSelection
 
     /// <summary>Prints the member table and returns the members that match the filter.</summary>
     /// <exception cref="CtlException">No member matches.</exception>
-    public static Member[] PrintAndSelect(
-        CtlContext context,
-        ClusterState cluster,
-        string clusterName,
-        MemberFilter filter
-    )
+    public static Member[] PrintAndSelect(CtlContext context, ClusterState cluster, MemberFilter filter)
     {
         var membersWithRole = WithRole(cluster, filter.Role);
         if (membersWithRole.Length == 0 && filter.Names.Length == 0)
         {
             // patronictl prints this message even if the cluster has members with other roles.
-            throw new CtlException($"{clusterName} cluster doesn't have any members");
+            throw new CtlException($"{context.ClusterName} cluster doesn't have any members");
         }
 
-        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName, useColor: context.UseColor));
+        MemberTable.Print(context, cluster);
         if (filter.Names.Length == 0)
         {
             return membersWithRole;
@@ -72,23 +67,8 @@ internal static class MemberSelection
     /// <summary>Asks the operator to confirm an action on the members.</summary>
     /// <param name="action">The verb in the prompt, such as <c>reload</c>.</param>
     /// <exception cref="CtlException">The operator declined.</exception>
-    public static async Task ConfirmAsync(
-        CtlContext context,
-        string action,
-        IEnumerable<Member> members,
-        CancellationToken cancellationToken
-    )
-    {
-        if (
-            !await context.Prompts.ConfirmAsync(
-                $"Are you sure you want to {action} members {JoinNames(members)}?",
-                cancellationToken
-            )
-        )
-        {
-            throw new CtlException($"Aborted {action}");
-        }
-    }
+    public static Task ConfirmAsync(CtlContext context, string action, IEnumerable<Member> members) =>
+        context.ConfirmAsync($"Are you sure you want to {action} members {JoinNames(members)}?", $"Aborted {action}");
 
     public static string JoinNames(IEnumerable<Member> members) =>
         string.Join(", ", members.Select(member => member.Name));

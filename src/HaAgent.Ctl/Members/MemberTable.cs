@@ -1,6 +1,9 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Members;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Output;
 using HaAgent.Model.Cluster;
@@ -34,9 +37,13 @@ internal sealed class MemberTable
         _format = format;
         _extended = extended;
         _useColor = useColor;
-        _members = [.. cluster.Members.Select(member => ListedMember.From(member, cluster, _config))];
-        _membersWithHost = [.. _members.Where(member => member.Host is not null)];
+        _members = [.. cluster.Members.Select(member => new ListedMember(member, cluster, _config.Modes))];
+        _membersWithHost = [.. _members.Where(member => member.Address is not null)];
     }
+
+    /// <summary>Prints the table of the command's cluster.</summary>
+    public static void Print(CtlContext context, ClusterState cluster, OutputFormat format = OutputFormat.Pretty) =>
+        context.Terminal.Out.Write(Render(cluster, context.ClusterName, format, useColor: context.UseColor));
 
     public static string Render(
         ClusterState cluster,
@@ -95,31 +102,35 @@ internal sealed class MemberTable
         yield return (new Column("State", Colorize: _useColor ? AnsiColor.HighlightState : null), member =>
             member.State
         );
-        yield return (timeline, member => member.Timeline.IsKnown ? member.Timeline.Value : "");
-        yield return (new Column("Receive LSN", AlignRight: true), member => FormatLsn(member, member.Received));
-        yield return (receiveLag, member => FormatLag(member, member.Received));
-        yield return (new Column("Replay LSN", AlignRight: true), member => FormatLsn(member, member.Replayed));
-        yield return (replayLag, member => FormatLag(member, member.Replayed));
+        yield return (timeline, member => member.Member.Timeline.IsKnown ? member.Member.Timeline.Value : "");
+        yield return (new Column("Receive LSN", AlignRight: true), member =>
+            FormatLsn(member, GetLsns(member).Received)
+        );
+        yield return (receiveLag, member => FormatLag(member, GetLsns(member).Received));
+        yield return (new Column("Replay LSN", AlignRight: true), member =>
+            FormatLsn(member, GetLsns(member).Replayed)
+        );
+        yield return (replayLag, member => FormatLag(member, GetLsns(member).Replayed));
     }
 
     private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetOptionalColumns()
     {
-        if (IsColumnShown(member => member.PendingRestart))
+        if (IsColumnShown(member => member.Member.PendingRestart))
         {
-            yield return (new Column("Pending restart"), member => member.PendingRestart ? "*" : "");
+            yield return (new Column("Pending restart"), member => member.Member.PendingRestart ? "*" : "");
         }
 
-        if (IsColumnShown(member => member.PendingRestartReason.Count > 0))
+        if (IsColumnShown(member => member.Record.GetFields("pending_restart_reason").Any()))
         {
             yield return (new Column("Pending restart reason"), FormatRestartReasons);
         }
 
-        if (IsColumnShown(member => member.ScheduledRestart.Count > 0))
+        if (IsColumnShown(member => member.Record.GetFields("scheduled_restart").Any()))
         {
             yield return (new Column("Scheduled restart"), FormatScheduledRestart);
         }
 
-        if (IsColumnShown(member => member.Tags.Count > 0))
+        if (IsColumnShown(member => member.Record.GetFields("tags").Any()))
         {
             yield return (new Column("Tags"), FormatTags);
         }
@@ -145,7 +156,7 @@ internal sealed class MemberTable
         // This column is last, so that Patroni's columns keep their positions for scripts.
         if (_extended)
         {
-            yield return (new Column("Agent"), member => member.Agent);
+            yield return (new Column("Agent"), member => member.Agent ?? "");
         }
     }
 
@@ -158,18 +169,30 @@ internal sealed class MemberTable
     private bool IsColumnShown(Func<ListedMember, bool> hasValue) => _extended || _membersWithHost.Any(hasValue);
 
     private bool ShowsPorts =>
-        _membersWithHost.Any(member => member.Port != DefaultPort)
-        || _membersWithHost.DistinctBy(member => member.Host).Count() < _membersWithHost.Count;
+        _membersWithHost.Any(member => member.Address?.Port != DefaultPort)
+        || _membersWithHost.DistinctBy(member => member.Address?.Host).Count() < _membersWithHost.Count;
 
-    private JsonNode FormatHost(ListedMember member)
-    {
-        if (member.Host is null)
+    private JsonNode FormatHost(ListedMember member) =>
+        member.Address switch
         {
-            return "";
-        }
+            null => "",
+            var (host, port) => ShowsPorts ? $"{host}:{port}" : host,
+        };
 
-        return ShowsPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}") : member.Host;
-    }
+    /// <summary>
+    /// Returns the receive and replay LSNs. If a member publishes only <c>xlog_location</c>, that value is used as the
+    /// receive LSN while the member is streaming, and as the replay LSN otherwise.
+    /// </summary>
+    private static (Lsn Received, Lsn Replayed) GetLsns(ListedMember listed) =>
+        listed.Member switch
+        {
+            { ReceiveLsn.IsKnown: true } or { ReplayLsn.IsKnown: true } => (
+                listed.Member.ReceiveLsn,
+                listed.Member.ReplayLsn
+            ),
+            { IsStreaming: true } => (listed.Member.Position, Lsn.Unknown),
+            _ => (Lsn.Unknown, listed.Member.Position),
+        };
 
     private static string FormatRole(string role) =>
         string.Join(' ', role.Split('_').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
@@ -188,50 +211,43 @@ internal sealed class MemberTable
     /// Returns how far <paramref name="lsn"/> is behind the leader's last published LSN, in MiB (rounded half to even).
     /// The cell is empty for the leader and for an unknown LSN.
     /// </summary>
-    private JsonNode FormatLag(ListedMember member, Lsn lsn)
-    {
-        if (member.IsLeader || !lsn.IsKnown)
-        {
-            return "";
-        }
-
-        var bytes = Math.Max(0, _cluster.Status.Optime.AheadOf(lsn).Value);
-        return (long)Math.Round(bytes / BytesPerMebibyte, MidpointRounding.ToEven);
-    }
+    private static JsonNode FormatLag(ListedMember member, Lsn lsn) =>
+        member.IsLeader || !lsn.IsKnown
+            ? (JsonNode)""
+            : (long)Math.Round(member.GetLag(lsn) / BytesPerMebibyte, MidpointRounding.ToEven);
 
     private JsonNode FormatRestartReasons(ListedMember member) =>
-        string.Join('\n', member.PendingRestartReason.Select(FormatRestartReason));
+        string.Join('\n', member.Record.GetFields("pending_restart_reason").Select(FormatRestartReason));
 
-    private string FormatRestartReason(KeyValuePair<string, JsonNode?> parameter)
+    private string FormatRestartReason(JsonProperty parameter)
     {
-        var values = parameter.Value as JsonObject;
         var reason =
-            $"{parameter.Key}: {ValueParsers.GetText(values?["old_value"])}->{ValueParsers.GetText(values?["new_value"])}";
+            $"{parameter.Name}: {parameter.Value.GetText("old_value")}->{parameter.Value.GetText("new_value")}";
         var isHidden = _format.IsTable() && reason.Length > MaxReasonLength;
-        return PrintableText.Escape(isHidden ? $"{parameter.Key}: [hidden - too long]" : reason);
+        return PrintableText.Escape(isHidden ? $"{parameter.Name}: [hidden - too long]" : reason);
     }
 
     private static JsonNode FormatScheduledRestart(ListedMember member)
     {
-        var schedule = PrintableText.Escape(ValueParsers.GetText(member.ScheduledRestart["schedule"]) ?? "");
-        return ValueParsers.GetText(member.ScheduledRestart["postgres_version"]) is { } version
+        var schedule = PrintableText.Escape(member.Record.GetText("scheduled_restart", "schedule") ?? "");
+        return member.Record.GetText("scheduled_restart", "postgres_version") is { } version
             ? $"{schedule} if version < {PrintableText.Escape(version)}"
             : schedule;
     }
 
     private JsonNode FormatTags(ListedMember member) =>
-        member.Tags.Count == 0
+        member.Record.CopyField("tags") is not JsonObject { Count: > 0 } tags
             ? ""
             : _format switch
             {
-                OutputFormat.Json or OutputFormat.Yaml => member.Tags.DeepClone(),
-                OutputFormat.Pretty => Yaml11Writer.WriteBlock(member.Tags).TrimEnd('\n'),
-                _ => PrintableText.Escape(Yaml11Writer.WriteFlow(member.Tags)),
+                OutputFormat.Json or OutputFormat.Yaml => tags,
+                OutputFormat.Pretty => Yaml11Writer.WriteBlock(tags).TrimEnd('\n'),
+                _ => PrintableText.Escape(Yaml11Writer.WriteFlow(tags)),
             };
 
     private static IEnumerable<string> GetFooterLines(ListedMember member)
     {
-        if (member.CopiedBytes is { } copied)
+        if (member.Record.GetInteger("haagent", "copied_bytes") is { } copied)
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
@@ -255,7 +271,7 @@ internal sealed class MemberTable
     private string RenderFooter()
     {
         var footer =
-            (_config.IsPaused ? " Maintenance mode: on\n" : "")
+            (_config.Modes.IsPaused ? " Maintenance mode: on\n" : "")
             + (_config.DescribeShortTiming() is { } timing ? $" Timing: {timing}\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(FormatRecreatedSlotWarning))

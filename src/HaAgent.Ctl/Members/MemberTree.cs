@@ -1,3 +1,4 @@
+using HaAgent.Client.Members;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Members;
@@ -12,10 +13,10 @@ internal static class MemberTree
     public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
     {
         var root = members.FirstOrDefault(member => member.IsLeader);
-        var replicas = members.Where(member => member != root).ToList();
+        var replicas = members.Where(member => !member.IsLeader).ToList();
         var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
         var childrenByParent = replicas.ToLookup(replica =>
-            names.Contains(replica.ReplicateFrom) ? replica.ReplicateFrom : NodeName.None
+            names.Contains(replica.Member.Tags.ReplicateFrom) ? replica.Member.Tags.ReplicateFrom : NodeName.None
         );
         var descendants = GetDescendants(NodeName.None, level: 1, childrenByParent);
         return root is null ? descendants : descendants.Prepend(root);

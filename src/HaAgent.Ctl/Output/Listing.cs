@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Formats;
@@ -45,36 +46,17 @@ internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows
     private static string[] FormatRow(JsonNode?[] row) => [.. row.Select(FormatCell)];
 
     private static string FormatCell(JsonNode? cell) =>
-        cell switch
+        cell?.GetValueKind() switch
         {
-            null => "None",
-            JsonObject or JsonArray => JsonText.Spaced(cell),
-            _ => cell.GetValueKind() switch
-            {
-                System.Text.Json.JsonValueKind.True => "True",
-                System.Text.Json.JsonValueKind.False => "False",
-                System.Text.Json.JsonValueKind.Null => "None",
-                _ => ValueParsers.GetText(cell) ?? "None",
-            },
+            JsonValueKind.Object or JsonValueKind.Array or JsonValueKind.Number => JsonText.Spaced(cell),
+            _ => TextualForm.Format(cell),
         };
 
-    private JsonArray ToJsonArray()
-    {
-        var array = new JsonArray();
-        foreach (var row in Rows)
-        {
-            var item = new JsonObject();
-            foreach (var (column, cell) in Columns.Zip(row))
-            {
-                if (!OmitEmpty || FormatCell(cell).Length > 0)
-                {
-                    item[column.Title] = cell?.DeepClone();
-                }
-            }
+    private JsonArray ToJsonArray() => new([.. Rows.Select(ToJsonObject)]);
 
-            array.Add((JsonNode)item);
-        }
-
-        return array;
-    }
+    private JsonObject ToJsonObject(JsonNode?[] row) =>
+        Columns
+            .Zip(row, (column, value) => (column.Title, Value: value))
+            .Where(cell => !OmitEmpty || FormatCell(cell.Value).Length > 0)
+            .ToJsonObject(cell => cell.Title, cell => cell.Value?.DeepClone());
 }

@@ -28,10 +28,10 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
         };
     }
 
-    public ClusterDcs OpenDcs(CtlSettings settings, string scope)
+    public ClusterDcs OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken)
     {
         var backend = CreateBackend(settings, scope);
-        return new ClusterDcs(backend.OpenForOperator(clock), clock)
+        return new ClusterDcs(backend.OpenForOperator(clock), clock, cancellationToken)
         {
             HostLookups = backend.ResolveHostsAsync(CancellationToken.None),
             Reopen = () => CreateBackend(settings, scope).OpenForOperator(clock),

@@ -12,5 +12,5 @@ internal interface ICtlSources
 
     /// <summary>Creates a DCS client for the cluster named <paramref name="scope"/>.</summary>
     /// <exception cref="ConfigurationException">No supported DCS is configured.</exception>
-    ClusterDcs OpenDcs(CtlSettings settings, string scope);
+    ClusterDcs OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken);
 }

@@ -16,7 +16,7 @@ public sealed record EventPage(long Cursor, ImmutableArray<ClusterEvent> Events,
     /// <summary>Parses a response, and makes its texts printable. Never throws.</summary>
     /// <returns>Null if the body is anything else, such as the health check with which Patroni responds.</returns>
     public static EventPage? Parse(string body) =>
-        TypedJson.Parse(body, EventJson.Default.EventPage) is { Events.IsDefault: false } page
+        JsonInput.Deserialize(body, EventJson.Default.EventPage) is { Events.IsDefault: false } page
             ? new(
                 page.Cursor,
                 [.. page.Events.Select(entry => entry.ToPrintable())],

@@ -30,7 +30,7 @@ public sealed record MemberNotes(
 
     /// <summary>Parses a response; returns null if it is invalid. Never throws.</summary>
     public static MemberNotes? Parse(string body) =>
-        TypedJson.Parse(body, EventJson.Default.MemberNotes) is { IsValid: true } notes ? notes : null;
+        JsonInput.Deserialize(body, EventJson.Default.MemberNotes) is { IsValid: true } notes ? notes : null;
 
     private bool IsValid =>
         !Requests.IsDefault

@@ -193,8 +193,7 @@ public static class ClusterExplainer
         {
             { Error: { } error } => $"It does not respond: {error.TrimEnd('.')}.",
             { IsPatroni: true } => "It runs Patroni, which reports no rule. HaAgent's rules are applied to its status.",
-            { Knowledge: null } =>
-                "Its agent is starting or is an older version, so the checks of its data directory are not shown.",
+            { Knowledge: null } => "Its agent is starting, so the checks of its data directory are not shown.",
             _ => null,
         };
 }

@@ -53,7 +53,7 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
     internal IEnumerable<NodeName> Followers => Names.Where(name => name != Cluster.LeaderName);
 
     /// <summary>The leader's current position; unknown if there is no leader or it reports none.</summary>
-    internal Lsn LeaderPosition => GetPosition(Cluster.LeaderName);
+    public Lsn LeaderPosition => GetPosition(Cluster.LeaderName);
 
     /// <summary>The end of the cluster's WAL: the leader's position, or else the highest known position.</summary>
     internal Lsn WalEnd =>

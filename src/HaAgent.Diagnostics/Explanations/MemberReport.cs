@@ -30,14 +30,34 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     public string? Reason { get; init; }
     public string? Problem { get; init; }
 
-    /// <summary>Null if the member runs Patroni or an older agent, or if its HA loop has not started yet.</summary>
+    /// <summary>Null if the member runs Patroni, or if its HA loop has not started yet.</summary>
     public LocalKnowledge? Knowledge { get; init; }
 
     /// <summary>The API URL of each member that this member last saw in the DCS, by member name.</summary>
     public IReadOnlyDictionary<string, string> KnownMembers =>
         Knowledge?.Members ?? ImmutableDictionary<string, string>.Empty;
 
-    internal PeerResponse.Answered? Answer => Response as PeerResponse.Answered;
+    /// <summary>The whole body, for <see cref="JsonFields"/>. Its texts are not printable yet.</summary>
+    public JsonElement Document { get; init; }
+
+    /// <summary>The state of a standby's replication, such as <c>streaming</c>; null if it is not reported.</summary>
+    public string? ReplicationState => ReadText(Document, "replication_state");
+
+    /// <summary>The application names of the standbys that stream from this member.</summary>
+    public IEnumerable<string?> Standbys =>
+        Document.GetItems("replication").Select(sender => sender.GetText("application_name"));
+
+    /// <summary>The version of PostgreSQL, such as <c>16.4</c> or <c>9.6.24</c>; null if it is not reported.</summary>
+    public string? ServerVersion =>
+        Document.GetInteger("server_version") switch
+        {
+            >= 100000 and var number => $"{number / 10000}.{number % 10000}",
+            > 0 and var number => $"{number / 10000}.{number / 100 % 100}.{number % 100}",
+            _ => null,
+        };
+
+    /// <summary>The WAL positions and what else an election reads; null if the member reports no position.</summary>
+    public PeerResponse.Answered? Answer => Response as PeerResponse.Answered;
 
     public static MemberReport Unreachable(NodeName name, string error) =>
         new(name, new PeerResponse.Unreachable(PeerFailure.TimedOut)) { Error = error };
@@ -46,30 +66,32 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     /// <param name="name">The expected member, or <see cref="NodeName.None"/> to take the name from the body.</param>
     public static MemberReport Parse(NodeName name, string body)
     {
-        if (!JsonInput.TryParse(body, out var root, out _) || ReadText(root, "state") is not { } state)
+        var root = JsonInput.Parse(body);
+        if (ReadText(root, "state") is not { } state)
         {
-            return Unreachable(name, "the response is not a status document");
+            return Unreachable(name, "the response is not a status document") with { Document = root };
         }
 
-        var reportedName = ReadText(Find(root, "patroni"), "name");
+        var reportedName = ReadText(root.GetField("patroni"), "name");
         if (!name.IsNone && reportedName is not null && reportedName != name.Value)
         {
             return Unreachable(name, $"the member {reportedName} responds at its address");
         }
 
-        var extension = Find(root, "haagent");
+        var extension = root.GetField("haagent");
         return new MemberReport(
             new(reportedName ?? name.ToString()),
             PeerStatusParser.Parse(Encoding.UTF8.GetBytes(body))
         )
         {
-            IsPatroni = extension.ValueKind != JsonValueKind.Object,
+            Document = root,
+            IsPatroni = !extension.IsObject(),
             Role = ReadText(root, "role"),
             State = state,
             Rule = ReadText(extension, "rule"),
             Reason = ReadText(extension, "reason"),
             Problem = ReadText(extension, "problem"),
-            Knowledge = ReadKnowledge(Find(root, LocalKnowledge.Key)),
+            Knowledge = ReadKnowledge(root.GetField(LocalKnowledge.Key)),
         };
     }
 
@@ -81,18 +103,13 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
         }
 
         // The serializer does not check the values of a dictionary for null.
-        var knowledge = TypedJson.Parse(section.GetRawText(), ExplanationJson.Default.LocalKnowledge);
+        var knowledge = JsonInput.Deserialize(section.GetRawText(), ExplanationJson.Default.LocalKnowledge);
         return
             knowledge is { FailedConditions.IsDefault: false } && knowledge.Members.Values.All(url => url is not null)
             ? knowledge
             : null;
     }
 
-    private static JsonElement Find(JsonElement parent, string name) =>
-        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? value : default;
-
     private static string? ReadText(JsonElement parent, string name) =>
-        Find(parent, name) is { ValueKind: JsonValueKind.String } value && value.GetString() is { Length: > 0 } text
-            ? PrintableText.Excerpt(text, MaxTextLength)
-            : null;
+        parent.GetText(name) is { } text ? PrintableText.Excerpt(text, MaxTextLength) : null;
 }

@@ -51,81 +51,44 @@ public static class PeerStatusParser
             return new PeerResponse.Unreachable(PeerFailure.TimedOut);
         }
 
-        return FindWalSection(root) is { } walSection
+        var walSection = root.GetField(root.IsObject("xlog") ? "xlog" : "wal");
+        return walSection.IsObject()
             ? ParseStatus(root, walSection)
             : new PeerResponse.Unreachable(PeerFailure.NoPosition);
     }
 
     private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement walSection)
     {
-        var role = WireFormat.ParseRole(ReadText(root, "role"));
-        var stateText = ReadText(root, "state");
+        var role = WireFormat.ParseRole(root.GetText("role"));
+        var stateText = PrintableText.Excerpt(root.GetText("state") ?? "", MaxTextLength);
         var inRecovery = !walSection.TryGetProperty("location", out _) && role != PostgresRole.Primary;
+        var (received, replayed) = (walSection.GetLsn("received_location"), walSection.GetLsn("replayed_location"));
+        var extension = root.GetField("haagent");
         return new PeerResponse.Answered(
             inRecovery,
-            inRecovery
-                ? Lsn.Max(ReadLsn(walSection, "received_location"), ReadLsn(walSection, "replayed_location"))
-                : ReadLsn(walSection, "location"),
-            Timeline.FromInput(root.TryGetProperty("timeline", out var timeline) ? timeline.TryAsUInt32() : null),
-            root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
-            WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
+            inRecovery ? Lsn.Max(received, replayed) : walSection.GetLsn("location"),
+            root.GetTimeline("timeline"),
+            TagsReader.ReadPublished(root.GetField("tags")),
+            root.GetField("watchdog_failed").ValueKind is not (JsonValueKind.False or JsonValueKind.Undefined),
             WireFormat.ParseState(stateText)
         )
         {
             StateText = stateText,
-            ReplayPaused = IsTrue(walSection, "paused"),
-            Replayed = ReadLsn(walSection, "replayed_location"),
-            HasMoreToReplay = ReadLsn(walSection, "received_location") > ReadLsn(walSection, "replayed_location"),
-            IsReplayingLocalWal = IsTrue(walSection, ReplayingLocalWalKey),
+            ReplayPaused = walSection.IsTrue("paused"),
+            Replayed = replayed,
+            HasMoreToReplay = received > replayed,
+            IsReplayingLocalWal = walSection.IsTrue(ReplayingLocalWalKey),
             IsStreaming =
-                WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
-            IsWalReceiverHung = IsTrue(FindObject(root, "haagent"), WalReceiverHungKey),
-            IsBoundByPromise = IsTrue(FindObject(root, "haagent"), BoundByPromiseKey),
-            ClusterTimeline = ReadClusterTimeline(root),
-            ReplayBlocker =
-                FindObject(root, "haagent") is { } extension
-                && ReadText(extension, ReplayBlockerKey) is { Length: > 0 } blocker
-                    ? blocker
-                    : null,
-            HasWriteFault = FindObject(root, "haagent")?.TryGetProperty(WriteFaultKey, out _) == true,
+                WireFormat.ParseReplicationState(root.GetText("replication_state")) == ReplicationState.Streaming,
+            IsWalReceiverHung = extension.IsTrue(WalReceiverHungKey),
+            IsBoundByPromise = extension.IsTrue(BoundByPromiseKey),
+            ClusterTimeline = extension.GetInteger(ClusterTimelineKey) is >= 0 and <= uint.MaxValue
+                ? extension.GetTimeline(ClusterTimelineKey)
+                : null,
+            ReplayBlocker = extension.GetText(ReplayBlockerKey) is { } blocker
+                ? PrintableText.Excerpt(blocker, MaxTextLength)
+                : null,
+            HasWriteFault = extension.HasField(WriteFaultKey),
         };
     }
-
-    private static Timeline? ReadClusterTimeline(JsonElement root)
-    {
-        if (!root.TryGetProperty("haagent", out var extension) || extension.ValueKind != JsonValueKind.Object)
-        {
-            return null;
-        }
-
-        return extension.TryGetProperty(ClusterTimelineKey, out var field) && field.TryAsUInt32() is { } number
-            ? Timeline.FromInput(number)
-            : null;
-    }
-
-    private static JsonElement? FindWalSection(JsonElement root) => FindObject(root, "xlog") ?? FindObject(root, "wal");
-
-    private static JsonElement? FindObject(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;
-
-    private static bool IsTrue(JsonElement? parent, string name) =>
-        parent is { } section && section.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.True;
-
-    private static Lsn ReadLsn(JsonElement walSection, string name) =>
-        walSection.TryGetProperty(name, out var value)
-        && value.ValueKind == JsonValueKind.Number
-        && value.TryGetInt64(out var lsn)
-            ? new Lsn((ulong)Math.Max(lsn, 0))
-            : Lsn.Unknown;
-
-    private static string ReadText(JsonElement root, string name) =>
-        root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            ? PrintableText.Excerpt(value.GetString() ?? "", MaxTextLength)
-            : "";
-
-    private static uint? TryAsUInt32(this JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number && value.TryGetUInt32(out var number) ? number : null;
-
-    private static bool IsTruthy(JsonElement value) =>
-        value.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined);
 }

@@ -17,10 +17,6 @@ public static class ReplayCheck
     private static readonly TimeSpan TimeoutWithReadyCandidate = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Returns whether a message says that a query blocks replay on the member.</summary>
-    public static bool ReportsQueryOn(string message, NodeName name) =>
-        message.AsSpan().Contains(DescribeBlockedReplay(name), StringComparison.Ordinal);
-
     /// <summary>Waits briefly for the candidates to replay up to a current flush LSN of the primary.</summary>
     /// <param name="poll">Returns a new reading of each candidate.</param>
     /// <returns>The candidates that have not reached the LSN.</returns>

@@ -27,8 +27,8 @@ public static class TimingStatus
     /// <param name="isRegistered">Whether the member still has a key in the DCS.</param>
     public static string DescribeBlockingMember(NodeName member, bool isRegistered) =>
         isRegistered
-            ? $"member {member} does not support it (feature short-ttl)"
-            : $"member {member} does not support it (feature short-ttl) and was seen within the last hour";
+            ? $"member {member} is not known to run HaAgent"
+            : $"member {member} is not known to run HaAgent and was seen within the last hour";
 
     /// <summary>
     /// Returns why the configured short timing is not in force on this node; null if it is, or if none is configured.

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -55,11 +57,6 @@ public sealed record Member
 
     public bool Pause { get; init; }
     public bool PendingRestart { get; init; }
-
-    /// <summary>
-    /// Whether the member supports timing settings below Patroni's minimums (<c>haagent.features</c>).
-    /// </summary>
-    public bool SupportsShortTiming { get; init; }
 
     /// <summary>
     /// The <c>ttl</c> of the member's lease if the member uses timing settings below Patroni's minimums; otherwise
@@ -125,4 +122,7 @@ public sealed record Member
     public bool IsRunning => State == PostgresState.Running;
     public bool HasPrimaryRole => Role == PostgresRole.Primary;
     public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
+
+    /// <summary>Parses <see cref="Raw"/>.</summary>
+    public JsonElement ParseRecord() => JsonInput.Parse(Raw);
 }

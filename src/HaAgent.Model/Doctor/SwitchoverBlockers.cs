@@ -14,7 +14,7 @@ public sealed record SwitchoverBlockers(string[] Queries, PauseProblem[] Poolers
 
     /// <returns>Null if the body is not such a response.</returns>
     public static SwitchoverBlockers? Parse(string body) =>
-        TypedJson.Parse(body, DoctorJson.Default.SwitchoverBlockers);
+        JsonInput.Deserialize(body, DoctorJson.Default.SwitchoverBlockers);
 }
 
 /// <summary>A reason why a pooler could not hold all of its clients during a switchover.</summary>

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 
 namespace HaAgent.Model.Formats;
@@ -78,12 +79,32 @@ public static class JsonInput
         }
     }
 
-    /// <summary>Parses a document into a mutable object; null if the text is null, invalid or not an object.</summary>
-    public static JsonObject? ParseObject(string? text, bool allowDuplicates = false) =>
-        text is not null && TryParse(text, out var root, out _, allowDuplicates) ? ToNode(root) as JsonObject : null;
+    /// <summary>Parses a document for <see cref="JsonFields"/>. The last of repeated keys wins.</summary>
+    /// <returns>An undefined element, which has no fields, if the text is null or invalid.</returns>
+    public static JsonElement Parse(string? text) =>
+        text is not null && TryParse(text, out var root, out _, allowDuplicates: true) ? root : default;
+
+    /// <summary>Parses a record that has a generated serializer. Its strings may contain NUL. Never throws.</summary>
+    /// <returns>Null if the text is invalid, has another shape, or contains an array with a null item.</returns>
+    public static T? Deserialize<T>(string json, JsonTypeInfo<T> type)
+        where T : class
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            return HasNullItem(document.RootElement) ? null : document.Deserialize(type);
+        }
+        catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Returns a mutable copy of part of a validated document. Numbers keep their original text.</summary>
-    public static JsonNode? ToNode(JsonElement element) => ToNode(element, static scalar => JsonValue.Create(scalar));
+    public static JsonNode? ToNode(JsonElement element) =>
+        element.ValueKind == JsonValueKind.Undefined
+            ? null
+            : ToNode(element, static scalar => JsonValue.Create(scalar));
 
     /// <summary>Returns a mutable copy of an element.</summary>
     /// <param name="convert">Creates the node for a scalar.</param>
@@ -167,4 +188,9 @@ public static class JsonInput
     private static string Join(string path, string name) => path.Length == 0 ? name : $"{path}.{name}";
 
     private static string Describe(string path) => path.Length == 0 ? "the document" : PrintableText.Excerpt(path);
+
+    /// <remarks>The serializer does not enforce the nullable annotations of array items.</remarks>
+    private static bool HasNullItem(JsonElement element) =>
+        element.GetItems().Any(item => item.ValueKind == JsonValueKind.Null || HasNullItem(item))
+        || element.GetFields().Any(field => HasNullItem(field.Value));
 }

@@ -77,11 +77,14 @@ public static class MemberUrl
             return url;
         }
 
-        if (ValueParsers.ParseHostAndPort(address, defaultPort: null) is var (host, _) && Ipv6Text.IsAddress(host))
+        if (
+            ValueParsers.ParseHostAndPort(address, defaultPort: null) is var (host, _)
+            && ValueParsers.IsIpv6Address(host)
+        )
         {
             address = $"[{host}]{address[address.LastIndexOf(':')..]}";
         }
-        else if (Ipv6Text.IsAddress(address))
+        else if (ValueParsers.IsIpv6Address(address))
         {
             address = $"[{address}]";
         }

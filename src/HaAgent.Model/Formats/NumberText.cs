@@ -1,25 +1,18 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace HaAgent.Model.Formats;
 
 /// <summary>Parses the numeric part of a setting in decimal, octal or hexadecimal notation.</summary>
-internal static class NumberText
+internal static partial class NumberText
 {
     /// <summary>
     /// Splits text into a number and a unit, which may be empty. Returns null if the text does not have that form.
     /// </summary>
-    public static (string Number, string Unit)? Split(string? text)
-    {
-        text = text?.Trim();
-        if (string.IsNullOrEmpty(text))
-        {
-            return null;
-        }
-
-        var end = IsHexadecimal(text) ? FindHexadecimalEnd(text) : FindDecimalEnd(text);
-        var unit = text[end..].TrimStart();
-        return end == 0 || !unit.All(char.IsAsciiLetter) ? null : (text[..end], unit);
-    }
+    public static (string Number, string Unit)? Split(string? text) =>
+        NumberWithUnit().Match(text?.Trim() ?? "") is { Success: true, Groups: var parts }
+            ? (parts["number"].Value, parts["unit"].Value)
+            : null;
 
     public static long? ParseInteger(string number)
     {
@@ -93,44 +86,13 @@ internal static class NumberText
         return digits.Length > 2 && digits[0] == '0' && digits[1] is 'x' or 'X' && char.IsAsciiHexDigit(digits[2]);
     }
 
-    private static int FindHexadecimalEnd(string text)
-    {
-        var end = SignLength(text) + 2;
-        while (end < text.Length && char.IsAsciiHexDigit(text[end]))
-        {
-            end++;
-        }
-
-        return end;
-    }
-
-    private static int FindDecimalEnd(string text)
-    {
-        var end = SkipDigits(text, SignLength(text));
-        if (end < text.Length && text[end] == '.')
-        {
-            end = SkipDigits(text, end + 1);
-        }
-
-        // An exponent belongs to the number only if it has digits: "1e3" is 1000, but "1e" is 1 with the unknown unit
-        // "e".
-        if (end > 0 && end < text.Length && text[end] is 'e' or 'E')
-        {
-            var exponentStart = end + 1 < text.Length && text[end + 1] is '+' or '-' ? end + 2 : end + 1;
-            var exponentEnd = SkipDigits(text, exponentStart);
-            end = exponentEnd > exponentStart ? exponentEnd : end;
-        }
-
-        return text.AsSpan(0, end).IndexOfAnyInRange('0', '9') < 0 ? 0 : end;
-    }
-
-    private static int SkipDigits(string text, int from)
-    {
-        while (from < text.Length && char.IsAsciiDigit(text[from]))
-        {
-            from++;
-        }
-
-        return from;
-    }
+    /// <remarks>An exponent needs digits: <c>1e3</c> is 1000, but <c>1e</c> is 1 with the unit <c>e</c>.</remarks>
+    [GeneratedRegex(
+        """
+            \A(?<number>[-+]?(?> 0[xX][0-9a-fA-F]+ | ([0-9]+\.?[0-9]* | \.[0-9]+) ([eE][-+]?[0-9]+)? ))
+            \s*(?<unit>[a-zA-Z]*)\z
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex NumberWithUnit();
 }

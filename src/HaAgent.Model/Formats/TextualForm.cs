@@ -42,57 +42,8 @@ public static class TextualForm
     /// </summary>
     public static string FormatReal(double value)
     {
-        if (double.IsNaN(value))
-        {
-            return "nan";
-        }
-
-        if (double.IsInfinity(value))
-        {
-            return value > 0 ? "inf" : "-inf";
-        }
-
-        // 17 significant digits always round-trip. Use the fewest digits that do.
-        var shortest = value.ToString("E16", CultureInfo.InvariantCulture);
-        for (var digits = 0; digits < 17; digits++)
-        {
-            var candidate = value.ToString(
-                "E" + digits.ToString(CultureInfo.InvariantCulture),
-                CultureInfo.InvariantCulture
-            );
-            if (double.Parse(candidate, CultureInfo.InvariantCulture).Equals(value))
-            {
-                shortest = candidate;
-                break;
-            }
-        }
-
-        return ToPythonNotation(shortest);
-    }
-
-    private static string ToPythonNotation(string scientific)
-    {
-        var e = scientific.IndexOf('E', StringComparison.Ordinal);
-        var exponent = int.Parse(scientific.AsSpan(e + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
-        var negative = scientific[0] == '-';
-        var digits = scientific[(negative ? 1 : 0)..e].Replace(".", "", StringComparison.Ordinal);
-        var sign = negative ? "-" : "";
-        if (exponent is < -4 or >= 16)
-        {
-            var fraction = digits.Length > 1 ? "." + digits[1..] : "";
-            return FormattableString.Invariant(
-                $"{sign}{digits[0]}{fraction}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}"
-            );
-        }
-
-        if (exponent < 0)
-        {
-            return sign + "0." + new string('0', -exponent - 1) + digits;
-        }
-
-        return digits.Length <= exponent + 1
-            ? sign + digits.PadRight(exponent + 1, '0') + ".0"
-            : sign + digits[..(exponent + 1)] + "." + digits[(exponent + 1)..];
+        var text = value.ToString(CultureInfo.InvariantCulture).ToLowerInvariant();
+        return text.TrimStart('-').All(char.IsAsciiDigit) ? text + ".0" : text;
     }
 
     private static string FormatNested(JsonNode? node) =>

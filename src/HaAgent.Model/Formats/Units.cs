@@ -7,7 +7,7 @@ namespace HaAgent.Model.Formats;
 /// memory units are multiples of 1024.
 /// </summary>
 /// <remarks>See "Parameter Names and Values" in the PostgreSQL manual.</remarks>
-internal static class Units
+public static class Units
 {
     // Both tables are in descending order of size. Sizes are in bytes and microseconds, respectively.
     private static readonly (string Name, double Size)[] Memory =
@@ -41,6 +41,15 @@ internal static class Units
         var baseFactor = nameStart > 0 ? double.Parse(baseUnit.AsSpan(0, nameStart), CultureInfo.InvariantCulture) : 1;
         return Convert(Memory, value, unit, name, baseFactor) ?? Convert(Time, value, unit, name, baseFactor);
     }
+
+    /// <summary>Formats a value with the largest unit in which it is a whole number; null if there is none.</summary>
+    public static string? Format(double value, string baseUnit) =>
+        (
+            from unit in Memory.Concat(Time)
+            let count = value / Convert(1, unit.Name, baseUnit) ?? 0
+            where Math.Round(count) >= 1 && Math.Abs(count - Math.Round(count)) < 1e-9
+            select FormattableString.Invariant($"{count:0}{unit.Name}")
+        ).FirstOrDefault();
 
     private static double? Convert(
         (string Name, double Size)[] table,

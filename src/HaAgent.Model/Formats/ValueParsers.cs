@@ -117,6 +117,10 @@ public static class ValueParsers
             : null;
     }
 
+    /// <summary>Returns whether the text is an IPv6 address without brackets or a prefix length.</summary>
+    public static bool IsIpv6Address(string text) =>
+        !text.AsSpan().ContainsAny("[]/") && Uri.CheckHostName(text) == UriHostNameType.IPv6;
+
     /// <summary>
     /// Returns whether the text is an IPv6 address without a port. Text that could also be an address followed by a
     /// port is read as having a port, as in Patroni.
@@ -124,8 +128,8 @@ public static class ValueParsers
     private static bool IsBareIpv6(string text, int lastColon)
     {
         var maybePort = text.AsSpan(lastColon + 1);
-        return Ipv6Text.IsAddress(text)
-            && !(Ipv6Text.IsAddress(text[..lastColon]) && maybePort.IndexOfAnyExceptInRange('0', '9') < 0);
+        return IsIpv6Address(text)
+            && !(IsIpv6Address(text[..lastColon]) && maybePort.IndexOfAnyExceptInRange('0', '9') < 0);
     }
 
     private static string WithoutBrackets(string hosts) =>

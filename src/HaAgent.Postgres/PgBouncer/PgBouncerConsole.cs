@@ -100,11 +100,11 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     /// Pauses a database, and returns without waiting for its transactions. Succeeds if the whole pooler is paused.
     /// </summary>
     public Task BeginPauseAsync(string database, CancellationToken cancellationToken) =>
-        ExecuteAsync([$"PAUSE {Quote(database)}"], ["already"], cancellationToken);
+        ExecuteAsync([$"PAUSE {PostgresQueries.QuoteIdentifier(database)}"], ["already"], cancellationToken);
 
     /// <summary>Resumes a database. Succeeds if the database is not paused or does not exist.</summary>
     public Task ResumeAsync(string database, CancellationToken cancellationToken) =>
-        ExecuteAsync([$"RESUME {Quote(database)}"], HarmlessResumeErrors, cancellationToken);
+        ExecuteAsync([$"RESUME {PostgresQueries.QuoteIdentifier(database)}"], HarmlessResumeErrors, cancellationToken);
 
     /// <summary>Closes all client and server connections of a database that is not paused.</summary>
     /// <returns>False if nothing was done, because the database is forwarding a cancel request.</returns>
@@ -119,7 +119,10 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
 
         // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
         await ExecuteAsync(
-            [$"KILL {Quote(database)}", $"RESUME {Quote(database)}"],
+            [
+                $"KILL {PostgresQueries.QuoteIdentifier(database)}",
+                $"RESUME {PostgresQueries.QuoteIdentifier(database)}",
+            ],
             ["already", "not paused"],
             cancellationToken
         );
@@ -134,7 +137,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     /// </remarks>
     public Task ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken) =>
         ExecuteAsync(
-            ["RELOAD", .. resumedDatabases.Select(database => $"RESUME {Quote(database)}")],
+            ["RELOAD", .. resumedDatabases.Select(database => $"RESUME {PostgresQueries.QuoteIdentifier(database)}")],
             HarmlessResumeErrors,
             cancellationToken
         );
@@ -148,8 +151,6 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             await session.DisposeAsync();
         }
     }
-
-    private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     private static int ToInteger(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;

@@ -263,7 +263,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
         var text = file.Read();
         var lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var events = lines
-            .Select(line => TypedJson.Parse(line, EventJson.Default.ClusterEvent)?.ToPrintable())
+            .Select(line => JsonInput.Deserialize(line, EventJson.Default.ClusterEvent)?.ToPrintable())
             .OfType<ClusterEvent>()
             .Select(entry =>
                 (Event: entry, Line: JsonSerializer.SerializeToUtf8Bytes(entry, EventJson.Default.ClusterEvent))

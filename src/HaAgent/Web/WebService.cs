@@ -61,7 +61,7 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         var logger = new ThrottledLogger(loggerFactory.CreateLogger("HaAgent.Web"), sources.Clock);
 
         // The page has its own connections to the members, so that an election never waits for one of them.
-        var client = new MemberClient(ctl, MemberClient.DefaultConnectTimeout, logger);
+        var client = new AgentMemberClient(ctl, sources.Clock, logger);
         _active = new ActivePage(options, client, new ClusterDirectory(backend, sources.Clock), logger, new());
         _stopped = RunAsync(_active, previous: _stopped);
     }
@@ -98,10 +98,9 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
     private async Task ServeAsync(ActivePage page, CancellationToken stoppingToken)
     {
         var rest = await restApi.WaitAsync(stoppingToken);
-        var members = new MemberRequests(page.Client, sources.Clock);
-        var monitor = new ClusterMonitor(sources, members);
+        var monitor = new ClusterMonitor(sources, page.Client);
         var security = new WebSecurity(rest, page.Options, sources, page.Logger);
-        var actions = new ActionRunner(monitor, members, sources, page.Logger);
+        var actions = new ActionRunner(monitor, page.Client, sources, page.Logger);
         var endpoints = new WebEndpoints(monitor, page.Clusters, actions, security, stoppingToken);
         await using var listener = new WebListener(rest.Tls, security, sources.Clock, loggerFactory);
         var urls = await listener.StartAsync(page.Options.Listen.GetValueOrDefault(), endpoints, stoppingToken);
@@ -111,7 +110,7 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
 
     private sealed record ActivePage(
         WebOptions Options,
-        MemberClient Client,
+        AgentMemberClient Client,
         ClusterDirectory Clusters,
         ILogger Logger,
         CancellationTokenSource Stop

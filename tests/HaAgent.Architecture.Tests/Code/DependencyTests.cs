@@ -22,9 +22,18 @@ public class DependencyTests
         ["HaAgent.Guard"] = ["HaAgent.Linux"],
         ["HaAgent.GuardProgram"] = ["HaAgent.Guard"],
         ["HaAgent.Postgres"] = ["HaAgent.Guard", "HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
-        ["HaAgent.Ctl"] = ["HaAgent.Configuration", "HaAgent.Dcs", "HaAgent.Diagnostics", "HaAgent.Net"],
+        ["HaAgent.Client"] = ["HaAgent.Diagnostics", "HaAgent.Net"],
+        ["HaAgent.Ctl"] =
+        [
+            "HaAgent.Client",
+            "HaAgent.Configuration",
+            "HaAgent.Dcs",
+            "HaAgent.Diagnostics",
+            "HaAgent.Net",
+        ],
         ["HaAgent"] =
         [
+            "HaAgent.Client",
             "HaAgent.Configuration",
             "HaAgent.Dcs",
             "HaAgent.Guard",

@@ -186,7 +186,7 @@ public class ShortTimingStateTests
     private static Member SupportingMember(string name) =>
         Given.CreateMember(name, name == "a" ? PostgresRole.Primary : PostgresRole.Replica) with
         {
-            SupportsShortTiming = true,
+            RunsHaAgent = true,
         };
 }
 

@@ -137,7 +137,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
                     WireFormat.ParseRole((string?)OwnMemberRecord["role"])!.Value
                 ) with
                 {
-                    SupportsShortTiming = true,
+                    RunsHaAgent = true,
                 };
                 _members[self.Value] = (member, Lease().Id);
             },

@@ -172,7 +172,7 @@ public class TextualFormTests
         InlineData("null", "None"),
         InlineData("1.0", "1.0")
     ]
-    [InlineData("1e3", "1000.0"), InlineData("1e16", "1e+16"), InlineData("0.00001", "1e-05"), InlineData("0.1", "0.1")]
+    [InlineData("1e3", "1000.0"), InlineData("1e17", "1e+17"), InlineData("0.00001", "1e-05"), InlineData("0.1", "0.1")]
     [
         InlineData("-0.0", "-0.0"),
         InlineData("123456789012345680.5", "1.2345678901234568e+17"),
@@ -195,4 +195,27 @@ public class JsonTextTests
             """{"a":[1,"\u00e9<>&'+\"\\\n\ud83d\ude00"],"b":{"c":null,"d":1.50}}""",
             JsonText.Compact(JsonNode.Parse("""{ "a": [1, "é<>&'+\"\\\n😀"], "b": {"c": null, "d": 1.50} }"""))
         );
+
+    [Theory]
+    [InlineData("::", true)]
+    [InlineData("fe80::1%eth0", true)]
+    [InlineData("::ffff:10.0.0.1", true)]
+    [InlineData("1:2:3:4:5:6:7:8", true)]
+    [InlineData("fd00:", false)]
+    [InlineData("::1:", false)]
+    [InlineData("[::1]", false)]
+    [InlineData("::1/64", false)]
+    [InlineData("::1:65000", false)]
+    [InlineData("1:2:3:4:5:6:7:8:8008", false)]
+    [InlineData("::ffff:10.0.0.1:8008", false)]
+    public void RecognizesIpv6Address(string text, bool expected) =>
+        Assert.Equal(expected, ValueParsers.IsIpv6Address(text));
+
+    [Fact]
+    public void SpacedJsonLeavesStringsUnchanged()
+    {
+        const string Json = """{"a,b:c": [",\n", "\\uABCD", {}, []], "d": {"e": null}}""";
+
+        Assert.Equal(Json, JsonText.Spaced(JsonNode.Parse(Json)));
+    }
 }

@@ -31,7 +31,7 @@ public class ShortTimingLoopTests
     {
         using var node = StartWithShortTiming();
         Assert.Equal(
-            ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
+            ("""{"version":"0.0.0","ttl":5}""", 5),
             (node.Dcs.OwnMemberRecord!["haagent"]!.ToJsonString(), node.Dcs.LockTtl.TotalSeconds)
         );
         Assert.Contains(
@@ -63,7 +63,7 @@ public class ShortTimingLoopTests
         Assert.Equal((HaSettings.Default.Timing, 30), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
         Assert.Equal("p", (string?)node.Dcs.OwnMemberRecord!["haagent"]!["short_ttl_blocked_by"]);
         Assert.EndsWith(
-            "member p does not support it (feature short-ttl). Using ttl=30, loop_wait=10, retry_timeout=10, failsafe_mode=off",
+            "member p is not known to run HaAgent. Using ttl=30, loop_wait=10, retry_timeout=10, failsafe_mode=off",
             Assert.Single(node.Log.WithEventId(1020)),
             StringComparison.Ordinal
         );

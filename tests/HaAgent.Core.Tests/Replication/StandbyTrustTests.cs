@@ -56,9 +56,7 @@ public class StandbyTrustTests
     public void EmptiesSyncKey_WhenTheMemberKeepsReportingThatItIsNotStreaming()
     {
         var node = StrictPrimary()
-            .WithDcs(c =>
-                WithMemberB(c, b => b with { SupportsShortTiming = true, ReplicationState = ReplicationState.None })
-            );
+            .WithDcs(c => WithMemberB(c, b => b with { RunsHaAgent = true, ReplicationState = ReplicationState.None }));
         Assert.Null(node.Probe(sql => sql, seconds: 10).View.State.Replication.Distrusted.Problem);
         AssertEmptiesSyncKey(node.Probe(sql => sql, seconds: 10));
     }

@@ -3,17 +3,17 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Commands;
 
-/// <summary>Tests <c>why</c> and <c>--dry-run</c> with members that run Patroni, are older, or are down.</summary>
+/// <summary>Tests <c>why</c> and <c>--dry-run</c> with members that run Patroni, are starting, or are down.</summary>
 public sealed class WhyCommandTests : IAsyncDisposable
 {
     private const string PatroniLeader =
         """{"state":"running","role":"primary","timeline":1,"xlog":{"location":67108960}}""";
 
-    private const string OlderAgent =
+    private const string StartingAgent =
         """{"state":"running","role":"replica","timeline":1,"replication_state":"streaming","xlog":{"received_location":67108900},"haagent":{"rule":"R40","reason":"following \u001b[2J<b>"}}""";
 
     private readonly FakeMemberApi _leader = new((200, PatroniLeader));
-    private readonly FakeMemberApi _replica = new((503, OlderAgent), (200, OlderAgent));
+    private readonly FakeMemberApi _replica = new((200, StartingAgent));
     private readonly FakeClusterDcs _cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
 
     public WhyCommandTests()
@@ -46,7 +46,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
               server   replica, streaming, timeline 1, LSN 0/4000024, lag 60 bytes
               doing    following \u001b[2J<b>
               rule     R40 Follow the leader.
-              missing  Its agent is starting or is an older version, so the checks of its data directory are not shown.
+              missing  Its agent is starting, so the checks of its data directory are not shown.
 
             n2: unknown
               server   replica
@@ -57,7 +57,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
             result.Out
         );
         Assert.Equal((0, ""), (result.ExitCode, result.Error));
-        Assert.Equal(["GET /why", "GET /patroni"], _replica.Requests);
+        Assert.Equal(["GET /why"], _replica.Requests);
     }
 
     [Theory]

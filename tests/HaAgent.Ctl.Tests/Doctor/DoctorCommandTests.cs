@@ -6,6 +6,7 @@ using HaAgent.Ctl.Doctor.Checks;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Doctor;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -42,7 +43,7 @@ public class DoctorCommandTests
 
     [Theory]
     [InlineData(401, "not authenticated", "access is denied (not authenticated)")]
-    [InlineData(501, "", "this version of the agent does not support the request")]
+    [InlineData(501, "", "HTTP status 501 ()")]
     [InlineData(200, """{"node": {"peers": [null]}}""", "the member's diagnosis is unreadable")]
     [InlineData(200, "{}", "the member's diagnosis is unreadable")]
     public async Task ShowsNoMeasurementAsOk_WhenTheDiagnosisIsMissing(int code, string body, string reason)
@@ -228,7 +229,7 @@ public class DoctorCommandTests
     [Fact]
     public void ReportsThatWritesHaveStopped_WhenNoMemberIsPrimaryWithoutTheDcs()
     {
-        var replica = new MemberEvidence(new() { Name = new("n1") }, JsonNode.Parse(Status("n1").Body)!.AsObject());
+        var replica = new MemberEvidence(new() { Name = new("n1") }, MemberReport.Parse(new("n1"), Status("n1").Body));
         var evidence = new ClusterEvidence(default, "etcd", _dcs.Survey, null, "down", [replica, replica], false);
 
         Assert.Equal(

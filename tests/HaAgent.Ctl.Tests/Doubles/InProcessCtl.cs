@@ -73,8 +73,8 @@ internal sealed class InProcessCtl : ICtlSources
     CtlSettings ICtlSources.LoadSettings(GlobalOptions options, CtlLog log) =>
         CtlSettings.From(JsonNode.Parse(Configuration)!.AsObject(), options.Insecure);
 
-    ClusterDcs ICtlSources.OpenDcs(CtlSettings settings, string scope) =>
-        new(_clusters.GetValueOrDefault(scope) ?? new FakeClusterDcs(), TimeProvider.System);
+    ClusterDcs ICtlSources.OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken) =>
+        new(_clusters.GetValueOrDefault(scope) ?? new FakeClusterDcs(), TimeProvider.System, cancellationToken);
 }
 
 /// <summary>The exit code, stdout and stderr of a run.</summary>

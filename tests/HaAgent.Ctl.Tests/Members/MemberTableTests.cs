@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using HaAgent.Core.Node;
 using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Members;
@@ -309,15 +310,12 @@ public class MemberTableTests
     }
 
     [Theory]
+    [InlineData("""{"ttl":5}""", "in force (ttl=5, loop_wait=1, retry_timeout=2, failsafe_mode=on)")]
+    [InlineData("""{}""", "not in force, because the leader n0 does not use it yet")]
+    [InlineData("null", "not in force, because member n0 is not known to run HaAgent")]
     [InlineData(
-        """{"features":["short-ttl"],"ttl":5}""",
-        "in force (ttl=5, loop_wait=1, retry_timeout=2, failsafe_mode=on)"
-    )]
-    [InlineData("""{"features":["short-ttl"]}""", "not in force, because the leader n0 does not use it yet")]
-    [InlineData("null", "not in force, because member n0 does not support it (feature short-ttl)")]
-    [InlineData(
-        """{"features":["short-ttl"],"short_ttl_blocked_by":"p"}""",
-        "not in force, because member p does not support it (feature short-ttl) and was seen within the last hour"
+        """{"short_ttl_blocked_by":"p"}""",
+        "not in force, because member p is not known to run HaAgent and was seen within the last hour"
     )]
     public async Task ShowsWhetherFailoverProfileIsInForce(string agentFields, string expected)
     {

@@ -25,7 +25,7 @@ public sealed class CredentialsTests : IDisposable
         var file = _directory.Write("ca.pem", caCertificate.ExportCertificatePem());
         var result = await RunAsync(member, $"ctl: {{cacert: '{file}', {Credentials}}}", "pause", "batman");
         Assert.Empty(member.Requests);
-        Assert.Contains("ctl.cacert must hold the CA", result.Error, Ordinal);
+        Assert.Contains("Put the CA that signs", result.Error, Ordinal);
     }
 
     [Fact]

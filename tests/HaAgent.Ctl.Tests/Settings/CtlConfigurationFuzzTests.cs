@@ -42,8 +42,13 @@ public sealed class CtlConfigurationFuzzTests : IDisposable
     {
         var sources = new ConfiguredSources(new Dictionary<string, string>(), TimeProvider.System);
         var settings = sources.LoadSettings(options, new CtlLog(TextWriter.Null, TimeProvider.System, _ => null));
-        sources.OpenDcs(settings, settings.Scope ?? "demo").DisposeAsync().AsTask().GetAwaiter().GetResult();
-        using var api = new MemberApi(settings.ReadTls(), TimeProvider.System);
+        sources
+            .OpenDcs(settings, settings.Scope ?? "demo", CancellationToken.None)
+            .DisposeAsync()
+            .AsTask()
+            .GetAwaiter()
+            .GetResult();
+        using var api = new CtlMemberClient(settings.ReadTls(), TimeProvider.System, CancellationToken.None);
         _ = settings.ReadCredentials()?.ToHeader();
     }
 }

@@ -254,7 +254,7 @@ public sealed class DcsRecordTests
                 + ",\"state\":\"running\",\"role\":\"primary\",\"version\":\"4.1.4\",\"checkpoint_after_promote\":false,"
                 + "\"tags\":{\"datacenter\":\"dc\\u00e9\"},\"pending_restart\":true,"
                 + "\"pending_restart_reason\":{\"wal_level\":{\"old_value\":\"replica\",\"new_value\":\"logical\"}},"
-                + "\"xlog_location\":67109768,\"timeline\":2,\"pause\":true,\"haagent\":{\"version\":\"0.0.0\",\"features\":[\"short-ttl\"]}}",
+                + "\"xlog_location\":67109768,\"timeline\":2,\"pause\":true,\"haagent\":{\"version\":\"0.0.0\"}}",
             json
         );
         Assert.False(ParseMember(json).CheckpointAfterPromote);
@@ -274,24 +274,26 @@ public sealed class DcsRecordTests
             ParseMember(MemberRecord.Write(fields)),
             ParseMember(MemberRecord.Write(fields with { ShortTtl = TimeSpan.FromSeconds(5) }))
         );
-        Assert.Equal((true, null), (withDefaultTtl.SupportsShortTiming, withDefaultTtl.ShortTtl));
-        Assert.Equal((true, TimeSpan.FromSeconds(5)), (withShortTtl.SupportsShortTiming, withShortTtl.ShortTtl));
+        Assert.Equal((true, null), (withDefaultTtl.RunsHaAgent, withDefaultTtl.ShortTtl));
+        Assert.Equal((true, TimeSpan.FromSeconds(5)), (withShortTtl.RunsHaAgent, withShortTtl.ShortTtl));
     }
+
+    [Theory]
+    [InlineData("""{"haagent":{"ttl":"soon"}}""")]
+    [InlineData("""{"haagent":{"ttl":0}}""")]
+    [InlineData("""{"haagent":{"ttl":-5}}""")]
+    public void IgnoresInvalidShortTtl(string value) => Assert.Null(ParseMember(value).ShortTtl);
 
     [Theory]
     [InlineData("{}")]
     [InlineData("""{"haagent":null}""")]
     [InlineData("""{"haagent":"short-ttl"}""")]
     [InlineData("""{"haagent":["short-ttl"]}""")]
-    [InlineData("""{"haagent":{"version":"0.1.0"}}""")]
-    [InlineData("""{"haagent":{"features":"short-ttl","ttl":"soon"}}""")]
-    [InlineData("""{"haagent":{"features":{"short-ttl":true},"ttl":0}}""")]
-    [InlineData("""{"haagent":{"features":[["short-ttl"],null,7,"short"],"ttl":-5}}""")]
     [InlineData("garbage")]
-    public void AssumesNoShortTtlSupport_UnlessDeclared(string value) // Invariant S6 in docs/invariants.md.
+    public void AssumesNoShortTtlSupport_WithoutHaAgentFields(string value) // Invariant S6 in docs/invariants.md.
     {
         var member = ParseMember(value);
-        Assert.Equal((false, null), (member.SupportsShortTiming, member.ShortTtl));
+        Assert.Equal((false, null), (member.RunsHaAgent, member.ShortTtl));
     }
 
     [Fact]

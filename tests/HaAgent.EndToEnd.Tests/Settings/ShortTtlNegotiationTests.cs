@@ -58,5 +58,5 @@ public class ShortTtlNegotiationTests : ClusterTestBase
     }
 
     private static string[] FindWarnings(string log) =>
-        [.. log.Split('\n').Where(line => line.Contains("(feature short-ttl)", StringComparison.Ordinal))];
+        [.. log.Split('\n').Where(line => line.Contains("is not known to run HaAgent", StringComparison.Ordinal))];
 }

@@ -52,7 +52,10 @@ public class PeerResponseFuzzTests
             response.Headers.TryAddWithoutValidation("ttl", ttl);
             response.Headers.TryAddWithoutValidation("lsn", lsn);
 
-            var reading = FailsafeResponseParser.Parse(new("b"), response, accepts ? "Accepted" : body);
+            var reading = FailsafeResponseParser.Parse(
+                new("b"),
+                new(200, accepts ? "Accepted" : body) { Headers = response.Headers }
+            );
 
             Assert.True(PrintableText.IsPrintable(reading.Detail));
             Assert.InRange(reading.Position.Value, 0UL, (ulong)long.MaxValue);

@@ -1,6 +1,6 @@
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Tests.Support;
 using HaAgent.Web.Monitoring;
 
@@ -49,21 +49,18 @@ public class TopologyBuilderTests
     /// <param name="documents">The responses of the members n1, n2 and so on.</param>
     private static string[] Describe(params string[] documents)
     {
-        var statuses = documents
-            .Index()
-            .ToDictionary(
-                document => new NodeName($"n{document.Index + 1}"),
-                document => LiveMemberStatus.Parse(document.Item)
-            );
+        var reports = documents
+            .Select((document, index) => MemberReport.Parse(new($"n{index + 1}"), document))
+            .ToList();
         var cluster = NodeStatusBuilder.Cluster(NodeStatusBuilder.Self) with
         {
             Config = new("""{"synchronous_mode": true}""", new(1)),
             Sync = new(NodeStatusBuilder.Self, Quorum: 0, ["n2"], new(2)),
-            Members = [.. statuses.Keys.Select(name => new Member { Name = name })],
+            Members = [.. reports.Select(report => new Member { Name = report.Name })],
         };
         return
         [
-            .. from member in new TopologyBuilder(cluster, HaSettings.Default, statuses).Build(cluster.Members, [])
+            .. from member in new TopologyBuilder(new(cluster, HaSettings.Default, [.. reports])).Build(cluster.Members)
             select $"{member.Name} {member.Role} {member.State} from={member.Upstream} lag={member.ReplayLagBytes}",
         ];
     }

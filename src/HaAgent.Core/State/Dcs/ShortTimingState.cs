@@ -38,7 +38,7 @@ public sealed record ShortTimingState(ImmutableSortedDictionary<string, MemberSi
         {
             foreach (var (name, sighting) in Others)
             {
-                if (!sighting.SupportsShortTiming)
+                if (!sighting.RunsHaAgent)
                 {
                     return new NodeName(name);
                 }
@@ -125,7 +125,7 @@ public sealed record ShortTimingState(ImmutableSortedDictionary<string, MemberSi
         {
             if (member.Name != self)
             {
-                updated[member.Name.Value] = new MemberSighting(now, member.SupportsShortTiming);
+                updated[member.Name.Value] = new MemberSighting(now, member.RunsHaAgent);
             }
         }
 
@@ -135,5 +135,5 @@ public sealed record ShortTimingState(ImmutableSortedDictionary<string, MemberSi
 
 /// <summary>The last observation of a member's key.</summary>
 /// <param name="LastSeen">When the key was last present.</param>
-/// <param name="SupportsShortTiming">Whether the member supported short timing at that time.</param>
-public readonly record struct MemberSighting(Instant LastSeen, bool SupportsShortTiming);
+/// <param name="RunsHaAgent">Whether the member ran HaAgent at that time.</param>
+public readonly record struct MemberSighting(Instant LastSeen, bool RunsHaAgent);

@@ -52,12 +52,12 @@ internal static class StandbyTrust
     /// <summary>Returns whether the member key shows that the member is not streaming.</summary>
     /// <remarks>
     /// Older versions of Patroni publish no replication state. The replication state of a running member is therefore
-    /// used only if the member runs HaAgent, which <c>SupportsShortTiming</c> indicates.
+    /// used only if the member runs HaAgent.
     /// </remarks>
     public static bool ReportsNotStreaming(Member member) =>
         member
             is { State: PostgresState.Stopped or PostgresState.Crashed or PostgresState.StartFailed }
-                or { SupportsShortTiming: true, IsRunning: true, Position.IsKnown: true, IsStreaming: false };
+                or { RunsHaAgent: true, IsRunning: true, Position.IsKnown: true, IsStreaming: false };
 
     /// <summary>
     /// Returns whether the member's data directory is being replaced or may lack commits that were acknowledged under

@@ -90,7 +90,7 @@ internal static class ConnectionChecks
                 $"pg_rewind from {target.Name} as {login.User} would fail: {login.Error}",
                 "On the primary, grant EXECUTE on pg_ls_dir, pg_stat_file and pg_read_binary_file to the user."
             ),
-            LoginOutcome.Unreachable when target.GetText("state") == "running" => Finding.Problem(
+            LoginOutcome.Unreachable when target.Status?.State == "running" => Finding.Problem(
                 isCritical,
                 failure,
                 $"Check the firewall, and postgresql.listen and postgresql.connect_address on {target.Name}."

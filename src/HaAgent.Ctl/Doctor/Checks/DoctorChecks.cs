@@ -49,6 +49,7 @@ internal static class DoctorChecks
             )
             {
                 Check = check.Name,
+                IsAccessDenied = finding.IsAccessDenied,
                 Member = finding.Member is { } member ? PrintableText.Escape(member) : null,
             },
         ];

@@ -29,6 +29,9 @@ internal sealed record Finding(CheckStatus Status, string Message, string? Advic
     /// <summary>Whether the finding concerns how the cluster is set up, as opposed to a current fault.</summary>
     public bool IsAboutSetup { get; private init; }
 
+    /// <inheritdoc cref="MemberEvidence.IsAccessDenied"/>
+    public bool IsAccessDenied { get; init; }
+
     public static Finding Ok(string message) => new(CheckStatus.Ok, message, Advice: null);
 
     public static Finding Unknown(string reason, string advice) =>
@@ -84,7 +87,10 @@ internal static class CheckSteps
             : [Finding.Unknown(measurement.Error ?? "", "See the member's log.")];
 
     public static Finding ReportGap(this MemberEvidence member) =>
-        Finding.Unknown(member.Gap.Reason, member.Gap.Advice);
+        Finding.Unknown(member.Gap.Reason, member.Gap.Advice) with
+        {
+            IsAccessDenied = member.IsAccessDenied,
+        };
 
     /// <summary>Returns the findings that are not null, or an OK finding if there are none.</summary>
     public static IEnumerable<Finding> OrOk(this IEnumerable<Finding?> findings, string message) =>

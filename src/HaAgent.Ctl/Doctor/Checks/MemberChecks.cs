@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Members;
 using HaAgent.Diagnostics.Explanations;
@@ -56,7 +55,7 @@ internal static class MemberChecks
     }
 
     private static Finding? CheckWritesWithoutDcs(ClusterEvidence evidence) =>
-        ClusterExplainer.ShowsNoPrimary([.. evidence.Members.Select(member => (member.Role, member.GetText("state")))])
+        ClusterExplainer.ShowsNoPrimary([.. evidence.Members.Select(member => (member.Role, member.Status?.State))])
             ? Finding.Critical(
                 "no member runs as primary, so the cluster accepts no writes",
                 "Restore the DCS. The members then elect a leader."
@@ -114,17 +113,18 @@ internal static class MemberChecks
     public static Finding CheckMember(MemberEvidence member, ClusterEvidence evidence)
     {
         var isLeader = evidence.Cluster?.LeaderName.Value == member.Name;
-        if (member.Status is null)
+        if (member.Status is not { } status)
         {
             return Finding.Problem(isLeader, member.Gap.Reason, member.Gap.Advice);
         }
 
-        var state = member.GetText("state") ?? "unknown";
-        if (member.GetText("haagent", "problem") is { } problem)
+        var state = status.State ?? "unknown";
+        if (status.Problem is { } problem)
         {
             var blocksWrites =
                 state != "running"
-                || (member.GetText("haagent", "write_fault") ?? member.GetText("haagent", "commits_wait")) is not null;
+                || status.Document.HasField("haagent", PeerStatusParser.WriteFaultKey)
+                || status.Document.HasField("haagent", "commits_wait");
             return Finding.Problem(isLeader && blocksWrites, problem, WhyAdvice);
         }
 
@@ -133,12 +133,12 @@ internal static class MemberChecks
             return Finding.Problem(isLeader, $"the state of PostgreSQL is \"{state}\"", WhyAdvice);
         }
 
-        if (member.Status["xlog"] is JsonObject xlog && PythonTruth.IsTruthy(xlog["paused"]))
+        if (status.Answer is { ReplayPaused: true })
         {
             return Finding.Warning("WAL replay is paused", "Run SELECT pg_wal_replay_resume() on the member.");
         }
 
-        if (PythonTruth.IsTruthy((member.Status["haagent"] as JsonObject)?[PeerStatusParser.WalReceiverHungKey]))
+        if (status.Document.IsTrue("haagent", PeerStatusParser.WalReceiverHungKey))
         {
             return Finding.Warning(
                 "the WAL receiver hangs: it has received no message for wal_receiver_timeout",
@@ -154,7 +154,7 @@ internal static class MemberChecks
             );
         }
 
-        return IsExpectedToStream(member, evidence) && member.GetText("replication_state") != "streaming"
+        return IsExpectedToStream(member, evidence) && status.ReplicationState != "streaming"
             ? Finding.Warning("the replica is not streaming", "See the check replication_login and PostgreSQL's log.")
             : Finding.Ok($"the agent responds, and PostgreSQL runs as {member.Role}");
     }
@@ -166,7 +166,7 @@ internal static class MemberChecks
         && (
             member.RunsHaAgent
             || (
-                Version.TryParse(member.GetText("patroni", "version"), out var version)
+                Version.TryParse(member.Status?.Document.GetText("patroni", "version"), out var version)
                 && version >= new Version(3, 0, 4)
             )
         );
@@ -198,7 +198,7 @@ internal static class MemberChecks
             );
         }
 
-        if (ClusterConfig.From(cluster).IsPaused)
+        if (ClusterConfig.From(cluster).Modes.IsPaused)
         {
             yield return Finding.Warning(
                 "the cluster is paused, so it does not fail over",

@@ -35,7 +35,7 @@ internal static partial class ParameterChecks
 
     private static Finding CheckPendingRestart(MemberEvidence member)
     {
-        var changes = member.Status?["pending_restart_reason"] as JsonObject ?? [];
+        var changes = member.Status?.Document.CopyField("pending_restart_reason") as JsonObject ?? [];
 
         // The agent reports the changes that it has made, and PostgreSQL also those of ALTER SYSTEM.
         var server = member.Diagnosis?.Node.Server;
@@ -43,7 +43,7 @@ internal static partial class ParameterChecks
             .Select(change => $"{change.Key} ({GetValue(change, "old_value")} to {GetValue(change, "new_value")})")
             .Concat((server?.Value?.PendingRestart ?? []).Where(name => !changes.ContainsKey(name)))
             .ToList();
-        if (parameters.Count > 0 || PythonTruth.IsTruthy(member.Status?["pending_restart"]))
+        if (parameters.Count > 0 || member.Status?.Document.IsTrue("pending_restart") == true)
         {
             return Finding.Warning(
                 $"a restart is pending for {string.Join(", ", parameters.DefaultIfEmpty("a parameter"))}",
@@ -96,12 +96,9 @@ internal static partial class ParameterChecks
 
     private static Finding? CheckVersions(ClusterEvidence evidence)
     {
-        var versions = (
-            from member in evidence.Members
-            let number = ValueParsers.ParseInteger(member.Status?["server_version"])
-            where number > 0
-            select (Version: $"{number / 10000}.{number % 10000}", member.Name)
-        ).ToLookup(member => member.Version, member => member.Name);
+        var versions = evidence
+            .Members.Where(member => member.Status?.ServerVersion is not null)
+            .ToLookup(member => member.Status!.ServerVersion!, member => member.Name);
         return versions.Count > 1
             ? Finding.Warning($"the version of PostgreSQL differs: {Describe(versions)}", "Finish the minor upgrade.")
             : null;

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
-using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Doctor.Gathering;
 
@@ -33,7 +31,7 @@ internal sealed record ClusterEvidence(
 
 /// <summary>The responses of one member.</summary>
 /// <param name="Status">The response to <c>GET /patroni</c>; null if there is none.</param>
-internal sealed record MemberEvidence(Member Record, JsonObject? Status)
+internal sealed record MemberEvidence(Member Record, MemberReport? Status)
 {
     /// <summary>The response to <c>POST /diagnose</c>; null if there is none.</summary>
     public DiagnosisReply? Diagnosis { get; init; }
@@ -41,23 +39,22 @@ internal sealed record MemberEvidence(Member Record, JsonObject? Status)
     /// <summary>Why <see cref="Diagnosis"/> is null, and what to do about it.</summary>
     public (string Reason, string Advice) Gap { get; init; } = ("", "");
 
+    /// <summary>Whether the member has refused the diagnosis for lack of authorization.</summary>
+    public bool IsAccessDenied { get; init; }
+
     /// <summary>How far the member's clock is ahead of the local one; null without a diagnosis.</summary>
     public OffsetRange? ClockOffset { get; init; }
 
     public string Name => Record.Name.Value;
 
-    public string? Role => GetText("role");
+    public string? Role => Status?.Role;
 
-    public bool RunsHaAgent => Status?["haagent"] is not null;
+    public bool RunsHaAgent => Status is { IsPatroni: false };
 
-    public bool IsPrimary => Role is "primary" or "master" && GetText("state") == "running";
+    public bool IsPrimary => Role is "primary" or "master" && Status?.State == "running";
 
     public bool IsStreamingOwnerOf(string slot) =>
-        Record.Name.ToSlotName() == slot && GetText("replication_state") == "streaming";
-
-    /// <summary>Returns a value of <see cref="Status"/> as text; null if it is missing.</summary>
-    public string? GetText(params string[] path) =>
-        ValueParsers.GetText(path.Aggregate((JsonNode?)Status, (node, key) => (node as JsonObject)?[key]));
+        Record.Name.ToSlotName() == slot && Status?.ReplicationState == "streaming";
 }
 
 /// <summary>The bounds of a clock offset. They differ by the network's part of the round trip.</summary>

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using HaAgent.Ctl.DcsAccess;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Formats;
@@ -13,10 +13,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Ctl.Doctor.Gathering;
 
 /// <summary>Queries the DCS and all members in parallel. A failure becomes a part of the evidence.</summary>
-internal sealed class EvidenceCollector(CtlContext context, string scope, CancellationToken cancellationToken)
+internal sealed class EvidenceCollector(CtlContext context, string scope)
 {
-    public const string AccessDenied = "access is denied";
-
     private const string AddressAdvice = "Check the member's host and agent, and the network from this host.";
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
@@ -28,64 +26,54 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
     /// <exception cref="ConfigurationException">The configuration of <c>haagentctl</c> is invalid.</exception>
     public async Task<ClusterEvidence> CollectAsync()
     {
-        await using var dcs = context.OpenDcs(scope);
         _ = context.Api; // Invalid TLS settings must end the command before any request is in progress.
-        var survey = dcs.SurveyAsync(cancellationToken);
-        var (cluster, error) = await TryReadAsync(dcs);
+        var survey = context.Dcs.SurveyAsync();
+        var (cluster, error) = await TryReadAsync();
         if (cluster is { Members.IsEmpty: true, Initialize: null, Config: null, Leader: null })
         {
             await survey;
             throw new CtlException(
-                $"The cluster {scope} does not exist in {dcs.Name}. Check its name and the namespace."
+                $"The cluster {scope} does not exist in {context.Dcs.Name}. Check its name and the namespace."
             );
         }
 
         var examination = cluster is null ? ExamineWithoutDcsAsync() : ExamineAsync(cluster.Members);
-        var reports = cluster is null ? null : await ClusterSurveyor.SurveyAsync(context, cluster, cancellationToken);
+        var reports = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
         var members = await examination;
-        var later = cluster is null ? null : (await TryReadAsync(dcs)).Cluster;
+        var later = cluster is null ? null : (await TryReadAsync()).Cluster;
         var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
-        return new(context.Clock.GetUtcNow(), dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
+        return new(context.Clock.GetUtcNow(), context.Dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
         {
             Survey = reports,
         };
     }
 
     /// <summary>Requests a document from a member.</summary>
-    /// <returns>The body of a response with status 200, or else the reason why there is none.</returns>
-    public async Task<(string? Body, string Error)> RequestAsync(HttpMethod method, Member member, string path)
+    /// <returns>A reply whose text is the document if the status is 200, and otherwise the problem.</returns>
+    public async Task<MemberReply> RequestAsync(HttpMethod method, Member member, string path)
     {
         try
         {
             var timeout = method == HttpMethod.Get ? StatusTimeout : ActionTimeout;
-            return await context.Api.SendAsync(method, member, path, body: null, timeout, cancellationToken) switch
+            var reply = await context.Api.SendAsync(method, member, path, body: null, timeout);
+            return reply.Status switch
             {
-                MemberApiResult.Responded(200, var body) => (body, ""),
-                MemberApiResult.Responded(401 or 403, var body) => (
-                    null,
-                    $"{AccessDenied} ({PrintableText.Excerpt(body)})"
-                ),
-                MemberApiResult.Responded(501, _) => (null, "this version of the agent does not support the request"),
-                MemberApiResult.Responded(var code, var body) => (
-                    null,
-                    $"HTTP status {code} ({PrintableText.Excerpt(body)})"
-                ),
-                MemberApiResult.Unreachable(var reason) => (null, reason),
-                MemberApiResult.NoResponse(var reason) => (null, reason),
-                _ => throw new System.Diagnostics.UnreachableException(),
+                null or 200 => reply,
+                401 or 403 => reply with { Text = $"access is denied ({PrintableText.Excerpt(reply.Text)})" },
+                _ => reply with { Text = $"HTTP status {reply.Status} ({PrintableText.Excerpt(reply.Text)})" },
             };
         }
         catch (ConfigurationException e)
         {
-            return (null, $"the REST API credentials are unusable ({e.Message})");
+            return new(Status: null, $"the REST API credentials are unusable ({e.Message})");
         }
     }
 
-    private async Task<(ClusterState? Cluster, string? Error)> TryReadAsync(ClusterDcs dcs)
+    private async Task<(ClusterState? Cluster, string? Error)> TryReadAsync()
     {
         try
         {
-            return (await dcs.ReadAsync(cancellationToken), null);
+            return (await context.Dcs.ReadAsync(), null);
         }
         catch (CtlException e)
         {
@@ -119,16 +107,19 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
 
     private async Task<MemberEvidence> ExamineAsync(Member member)
     {
-        var (body, error) = await RequestAsync(HttpMethod.Get, member, "patroni");
-        var evidence = new MemberEvidence(member, body is null ? null : LenientJson.ParseObject(body));
-        if (evidence.GetText("patroni", "scope") is not { } reportedScope)
+        var response = await RequestAsync(HttpMethod.Get, member, "patroni");
+        var evidence = new MemberEvidence(
+            member,
+            response.Status == 200 ? MemberReport.Parse(NodeName.None, response.Text) : null
+        );
+        if (evidence.Status?.Document.GetText("patroni", "scope") is not { } reportedScope)
         {
-            var reason = body is null ? error : "the response is not a status document";
+            var reason = response.Status != 200 ? response.Text : "the response is not a status document";
             return evidence with { Status = null, Gap = ($"the agent does not respond: {reason}", AddressAdvice) };
         }
 
         // Patroni has reported its name only since version 3.2.
-        var reportedName = evidence.GetText("patroni", "name") ?? evidence.Name;
+        var reportedName = evidence.Status?.Document.GetText("patroni", "name") ?? evidence.Name;
         if ((reportedScope.Trim('/'), reportedName) != (scope.Trim('/'), evidence.Name))
         {
             var reason = $"{member.ApiUrl} leads to the member {reportedName} of the cluster {reportedScope}";
@@ -146,20 +137,21 @@ internal sealed class EvidenceCollector(CtlContext context, string scope, Cancel
     private async Task<MemberEvidence> DiagnoseAsync(MemberEvidence evidence)
     {
         var sentAt = context.Clock.GetUtcNow();
-        var (body, error) = await RequestAsync(HttpMethod.Post, evidence.Record, DiagnosisReply.Path);
+        var response = await RequestAsync(HttpMethod.Post, evidence.Record, DiagnosisReply.Path);
         var receivedAt = context.Clock.GetUtcNow();
-        if (body is null)
+        if (response.Status != 200)
         {
             const string Advice =
                 "Run haagentctl with the REST API's credentials, from a host that restapi.allowlist admits.";
-            var isDenied = error.StartsWith(AccessDenied, StringComparison.Ordinal);
+            var isDenied = response.Status is 401 or 403;
             return evidence with
             {
-                Gap = (error, isDenied ? Advice : "See the member's log, and run haagentctl doctor again."),
+                IsAccessDenied = isDenied,
+                Gap = (response.Text, isDenied ? Advice : "See the member's log, and run haagentctl doctor again."),
             };
         }
 
-        return TypedJson.Parse(body, DoctorJson.Default.DiagnosisReply) is { } reply
+        return JsonInput.Deserialize(response.Text, DoctorJson.Default.DiagnosisReply) is { } reply
             ? evidence with
             {
                 Diagnosis = reply,

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Doctor.Checks;
-using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Doctor.Reporting;
@@ -68,10 +67,7 @@ internal sealed record DoctorReport(string? Cluster, ImmutableArray<Finding> Fin
     private static Finding? FindHeadline(List<Finding> merged)
     {
         var worst = merged.Find(finding => finding.Status != CheckStatus.Ok);
-        var denied = merged.Find(finding =>
-            finding.Status == CheckStatus.Unknown
-            && finding.Message.Contains(EvidenceCollector.AccessDenied, StringComparison.Ordinal)
-        );
+        var denied = merged.Find(finding => finding.IsAccessDenied);
         return denied is null || worst?.Status == CheckStatus.Critical ? worst : denied with { Check = "most checks" };
     }
 

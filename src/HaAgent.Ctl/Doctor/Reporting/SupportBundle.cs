@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Doctor.Gathering;
@@ -129,16 +130,16 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
                     ["quorum"] = cluster.Sync.Quorum,
                     ["sync_standby"] = string.Join(',', cluster.Sync.Voters),
                 },
-                ["status"] = JsonInput.ParseObject(cluster.Status.Raw, allowDuplicates: true),
+                ["status"] = JsonInput.Parse(cluster.Status.Raw).CopyField(),
                 ["members"] = new JsonArray([.. cluster.Members.Select(DescribeMember)]),
             }
         );
     }
 
     private static JsonObject DescribeMember(Member member) =>
-        new() { ["name"] = member.Name.Value, ["value"] = LenientJson.ParseObject(member.Raw) };
+        new() { ["name"] = member.Name.Value, ["value"] = member.ParseRecord().CopyField() };
 
-    private Task<(string Path, (string? Body, string Error) Response)[]> DownloadAsync(MemberEvidence member)
+    private Task<(string Path, MemberReply Response)[]> DownloadAsync(MemberEvidence member)
     {
         IEnumerable<string> paths = member switch
         {
@@ -160,15 +161,11 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
         );
     }
 
-    private void AddMember(
-        string directory,
-        MemberEvidence member,
-        (string Path, (string? Body, string Error) Response)[] responses
-    )
+    private void AddMember(string directory, MemberEvidence member, (string Path, MemberReply Response)[] responses)
     {
         if (member.Status is not null)
         {
-            AddJson($"{directory}/status.json", member.Status);
+            AddJson($"{directory}/status.json", member.Status.Document.CopyField());
         }
 
         if (member.Diagnosis is { } diagnosis)
@@ -187,26 +184,29 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
             );
         }
 
-        foreach (var (path, (body, error)) in responses)
+        foreach (var (path, response) in responses)
         {
-            if (body is null)
+            if (response.Status != 200)
             {
-                AddMissing(member, path == SupportFile.Path ? "the settings and logs" : $"/{path}", error);
+                AddMissing(member, path == SupportFile.Path ? "the settings and logs" : $"/{path}", response.Text);
             }
             else if (path == SupportFile.Path)
             {
-                AddSupportFiles(directory, member, body);
+                AddSupportFiles(directory, member, response.Text);
             }
             else
             {
-                AddDocument($"{directory}/{Array.Find(Documents, document => document.Path == path).File}", body);
+                AddDocument(
+                    $"{directory}/{Array.Find(Documents, document => document.Path == path).File}",
+                    response.Text
+                );
             }
         }
     }
 
     private void AddSupportFiles(string directory, MemberEvidence member, string body)
     {
-        var files = TypedJson.Parse(body, DoctorJson.Default.SupportFileArray);
+        var files = JsonInput.Deserialize(body, DoctorJson.Default.SupportFileArray);
         foreach (
             var file in files ?? [new SupportFile("the settings and logs", Content: null, "the response is unreadable")]
         )

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Dcs.Consul.Client;
 
@@ -26,13 +26,6 @@ internal sealed record ConsulReply(HttpStatusCode? Status, string Text, ConsulEr
             return Error;
         }
 
-        try
-        {
-            return JsonSerializer.Deserialize(Text, type) is { } value ? value : ConsulError.NotConsul;
-        }
-        catch (JsonException)
-        {
-            return ConsulError.NotConsul;
-        }
+        return JsonInput.Deserialize(Text, type) is { } value ? value : ConsulError.NotConsul;
     }
 }

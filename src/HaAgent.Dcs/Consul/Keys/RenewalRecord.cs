@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Keys;
@@ -57,20 +57,16 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
 
     private static RenewalRecord? Parse(StoredKey? key, Instant now)
     {
-        if (
-            key is null
-            || TolerantJson.Parse(key.Value, JsonValueKind.Object) is not { } record
-            || record.GetField("seconds") is not { ValueKind: JsonValueKind.Number } number
-            || !number.TryGetDouble(out var seconds)
-        )
+        var record = JsonInput.Parse(key?.Value);
+        if (record.GetField("seconds") is not { ValueKind: JsonValueKind.Number } seconds)
         {
             return null;
         }
 
         return new(
-            new NodeName(record.GetText("member") ?? ""),
+            record.GetNodeName("member"),
             LeaseId.FromText(record.GetText("session")),
-            TimeSpan.FromSeconds(Math.Clamp(seconds, 0, MaxGuarantee.TotalSeconds)),
+            TimeSpan.FromSeconds(Math.Clamp(seconds.GetDouble(), 0, MaxGuarantee.TotalSeconds)),
             now
         );
     }

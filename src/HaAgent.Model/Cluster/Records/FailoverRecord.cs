@@ -55,10 +55,10 @@ public static class FailoverRecord
 
         return emptyRequest with
         {
-            Leader = new NodeName(record.GetText("leader") ?? ""),
-            Candidate = new NodeName(record.GetText("member") ?? ""),
+            Leader = record.GetNodeName("leader"),
+            Candidate = record.GetNodeName("member"),
             ScheduledAt = ParseTime(record.GetText("scheduled_at")),
-            AllowSlotLoss = record.GetBool(AllowSlotLoss) ?? false,
+            AllowSlotLoss = record.IsTrue(AllowSlotLoss),
         };
     }
 
@@ -70,28 +70,14 @@ public static class FailoverRecord
         bool allowSlotLoss = false
     )
     {
-        var record = new JsonObject();
-        if (!leader.IsNone)
+        var record = new JsonObject
         {
-            record["leader"] = leader.Value;
-        }
-
-        if (!candidate.IsNone)
-        {
-            record["member"] = candidate.Value;
-        }
-
-        if (scheduledAt is { } at)
-        {
-            record["scheduled_at"] = IsoTime.Format(at);
-        }
-
-        if (allowSlotLoss)
-        {
-            record[AllowSlotLoss] = true;
-        }
-
-        return JsonText.Compact(record);
+            ["leader"] = leader.IsNone ? null : leader.Value,
+            ["member"] = candidate.IsNone ? null : candidate.Value,
+            ["scheduled_at"] = scheduledAt is { } at ? IsoTime.Format(at) : null,
+            [AllowSlotLoss] = JsonText.Flag(allowSlotLoss),
+        };
+        return JsonText.Compact(record.WithoutNulls());
     }
 
     private static string? Validate(JsonElement record) => FieldRule.Check(record, Rules);

@@ -20,7 +20,7 @@ public static class FailsafeRecord
         var urls = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         foreach (var member in record.EnumerateObject())
         {
-            urls[member.Name] = TolerantJson.GetText(member.Value) ?? "";
+            urls[member.Name] = member.Value.GetText() ?? "";
         }
 
         return urls.ToImmutable();
@@ -30,32 +30,22 @@ public static class FailsafeRecord
     public static string WriteRequest(NodeIdentity leader, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
     {
         ArgumentNullException.ThrowIfNull(leader);
-        var positions = new JsonObject(
-            slots.Select(slot => KeyValuePair.Create(slot.Key, (JsonNode?)slot.Value.Value))
-        );
+
         return JsonText.Compact(
             new JsonObject
             {
                 ["name"] = leader.Name.Value,
                 ["conn_url"] = leader.ConnUrl,
                 ["api_url"] = apiUrl,
-                ["slots"] = positions,
+                ["slots"] = SlotPositionsRecord.ToJson(slots),
             }
         );
     }
 
     /// <summary>Returns the JSON for the <c>/failsafe</c> key.</summary>
     /// <param name="apiUrls">The API URLs by member name, including this node, in output order.</param>
-    public static string Write(IEnumerable<KeyValuePair<string, string>> apiUrls)
-    {
-        var record = new JsonObject();
-        foreach (var (name, url) in apiUrls)
-        {
-            record[name] = url;
-        }
-
-        return JsonText.Compact(record);
-    }
+    public static string Write(IEnumerable<KeyValuePair<string, string>> apiUrls) =>
+        JsonText.Compact(apiUrls.ToJsonObject(member => member.Key, member => member.Value));
 
     private static string? Validate(JsonElement record) =>
         record.EnumerateObject().All(IsValidEntry) ? null : "an entry is not a member name with a URL";

@@ -16,7 +16,7 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
     public static FieldRule Text(string name, string expected, Func<string, bool> accepts) =>
         new(name, expected, field =>
             field.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
-            && (TolerantJson.GetText(field) is not { } text || accepts(text))
+            && (field.GetText() is not { } text || accepts(text))
         );
 
     public static FieldRule Lsn(string name) => Integer(name, long.MaxValue);
@@ -25,7 +25,7 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
 
     public static FieldRule Integer(string name, long maximum) =>
         new(name, FormattableString.Invariant($"a number from 0 to {maximum}"), field =>
-            TolerantJson.GetInteger(field) is { } value && value >= 0 && value <= maximum
+            field.GetInteger() is { } value && value >= 0 && value <= maximum
         );
 
     /// <summary>Returns the error message of the first rule that the record violates, or null if it is valid.</summary>
@@ -33,7 +33,7 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
     {
         foreach (var rule in rules)
         {
-            if (record.GetField(rule.Name) is { } field && !rule.Accepts(field))
+            if (record.HasField(rule.Name) && !rule.Accepts(record.GetField(rule.Name)))
             {
                 return $"{rule.Name} is not {rule.Expected}";
             }

@@ -28,25 +28,22 @@ public static class HistoryRecord
     /// Returns a JSON array of lines, each <c>[timeline, lsn, reason, timestamp, leader]</c>. The last two elements are
     /// optional.
     /// </summary>
-    public static string Write(IEnumerable<HistoryLine> lines)
+    public static string Write(IEnumerable<HistoryLine> lines) => JsonText.Compact(ToJson(lines));
+
+    /// <inheritdoc cref="Write"/>
+    public static JsonArray ToJson(IEnumerable<HistoryLine> lines) => new([.. lines.Select(WriteLine)]);
+
+    private static JsonArray WriteLine(HistoryLine line)
     {
-        var record = new JsonArray();
-        foreach (var line in lines)
-        {
-            var elements = new JsonArray(line.ParentTimeline.Value, line.SwitchPoint.Value, line.Reason);
-            if (line.Timestamp is { } timestamp)
-            {
-                elements.Add((JsonNode)timestamp);
-                if (line.NewLeader is { } newLeader)
-                {
-                    elements.Add((JsonNode)newLeader);
-                }
-            }
-
-            record.Add((JsonNode)elements);
-        }
-
-        return JsonText.Compact(record);
+        JsonNode?[] items =
+        [
+            line.ParentTimeline.Value,
+            line.SwitchPoint.Value,
+            line.Reason,
+            line.Timestamp,
+            line.NewLeader,
+        ];
+        return new([.. items.TakeWhile(item => item is not null)]);
     }
 
     private static string? Validate(JsonElement lines) =>
@@ -55,15 +52,15 @@ public static class HistoryRecord
     private static bool IsValidLine(JsonElement line) =>
         line.ValueKind == JsonValueKind.Array
         && line.GetArrayLength() >= 3
-        && TolerantJson.GetTimeline(line[0]) is { IsKnown: true, Value: < Timeline.MaxId }
-        && TolerantJson.GetLsn(line[1]).IsKnown;
+        && line[0].GetTimeline() is { IsKnown: true, Value: < Timeline.MaxId }
+        && line[1].GetLsn().IsKnown;
 
     private static HistoryLine ReadLine(JsonElement line) =>
         new(
-            TolerantJson.GetTimeline(line[0]),
-            TolerantJson.GetLsn(line[1]),
-            TolerantJson.GetText(line[2]) ?? "",
-            line.GetArrayLength() > 3 ? TolerantJson.GetText(line[3]) : null,
-            line.GetArrayLength() > 4 ? TolerantJson.GetText(line[4]) : null
+            line[0].GetTimeline(),
+            line[1].GetLsn(),
+            line[2].GetText() ?? "",
+            line.GetArrayLength() > 3 ? line[3].GetText() : null,
+            line.GetArrayLength() > 4 ? line[4].GetText() : null
         );
 }

@@ -11,9 +11,6 @@ namespace HaAgent.Model.Cluster.Records;
 /// <summary>Reads and writes a <c>members/NAME</c> key, as written by HaAgent or by any version of Patroni.</summary>
 public static class MemberRecord
 {
-    /// <summary>The feature flag of a member that supports timing settings below Patroni's minimums.</summary>
-    public const string ShortTimingFeature = "short-ttl";
-
     /// <summary>
     /// The maximum number of invalid settings to publish. The record must stay small, because it is rewritten every
     /// <c>loop_wait</c>.
@@ -79,6 +76,7 @@ public static class MemberRecord
         };
     }
 
+    /// <summary>Returns the JSON for the key.</summary>
     public static string Write(MemberRecordFields fields)
     {
         var record = new JsonObject
@@ -88,43 +86,43 @@ public static class MemberRecord
             ["state"] = WireFormat.StateText(fields.State),
             ["role"] = WireFormat.RoleText(fields.Role),
             ["version"] = ProductVersion.Patroni,
+            ["proxy_url"] = fields.ProxyUrl,
+            ["checkpoint_after_promote"] = fields.CheckpointAfterPromoteMissing ? false : null,
+            ["tags"] = JsonText.NonEmpty(JsonNode.Parse(fields.TagsJson)),
+            ["pending_restart"] = JsonText.Flag(!fields.PendingRestart.IsDefaultOrEmpty),
+            ["pending_restart_reason"] = DescribePendingRestart(fields.PendingRestart),
+            ["xlog_location"] = fields.XlogLocation.IsKnown ? fields.XlogLocation.Value : null,
+            ["replay_lsn"] = fields.ReplayLsn.IsKnown ? fields.ReplayLsn.Value : null,
+            ["receive_lsn"] = fields.ReceiveLsn.IsKnown ? fields.ReceiveLsn.Value : null,
+            ["replication_state"] = WireFormat.ReplicationStateText(fields.ReplicationState),
+            ["timeline"] = fields.Timeline.IsKnown ? fields.Timeline.Value : null,
+            ["scheduled_restart"] = JsonInput.Parse(fields.ScheduledRestart?.Json).CopyField(),
+            ["pause"] = JsonText.Flag(fields.Pause),
+            ["haagent"] = BuildHaAgentFields(fields), // Patroni ignores this field.
         };
-        if (fields.ProxyUrl is { } proxyUrl)
+        if (
+            record["scheduled_restart"] is JsonObject restart
+            && fields.ScheduledRestart?.PostmasterStart is { } started
+        )
         {
-            record["proxy_url"] = proxyUrl;
+            restart["postmaster_start_time"] = IsoTime.FormatWithSpace(started);
         }
 
-        if (fields.CheckpointAfterPromoteMissing)
-        {
-            record["checkpoint_after_promote"] = false;
-        }
-
-        if (JsonNode.Parse(fields.TagsJson) is JsonObject { Count: > 0 } tags)
-        {
-            record["tags"] = tags;
-        }
-
-        AddPendingRestart(record, fields.PendingRestart);
-        AddPositions(record, fields);
-        if (fields.ScheduledRestart is { } scheduled && JsonNode.Parse(scheduled.Json) is JsonObject published)
-        {
-            if (scheduled.PostmasterStart is { } started)
-            {
-                published["postmaster_start_time"] = IsoTime.FormatWithSpace(started);
-            }
-
-            record["scheduled_restart"] = published;
-        }
-
-        if (fields.Pause)
-        {
-            record["pause"] = true;
-        }
-
-        // Patroni ignores the unknown "haagent" field; haagentctl displays its content.
-        record["haagent"] = BuildHaAgentFields(fields);
-        return JsonText.Compact(record);
+        return JsonText.Compact(record.WithoutNulls());
     }
+
+    /// <summary>Returns <c>pending_restart_reason</c> with secrets masked; null if no restart is pending.</summary>
+    public static JsonObject? DescribePendingRestart(ImmutableArray<PendingParameter> pending) =>
+        pending.IsDefaultOrEmpty
+            ? null
+            : pending.ToJsonObject(
+                parameter => parameter.Name,
+                parameter => new JsonObject
+                {
+                    ["old_value"] = SecretMask.MaskParameter(parameter.Name, parameter.OldValue),
+                    ["new_value"] = SecretMask.MaskParameter(parameter.Name, parameter.NewValue),
+                }
+            );
 
     /// <summary>Returns whether the key is unchanged since <paramref name="member"/> was parsed from it.</summary>
     private static bool WasReadFrom(Member member, RecordValue key) =>
@@ -140,46 +138,29 @@ public static class MemberRecord
             Role = WireFormat.ParseRole(record.GetText("role")),
             RoleText = record.GetText("role"),
             Version = record.GetText("version"),
-            RunsHaAgent = GetExtensionFields(record) is not null,
-            Tags = record.GetField("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
+            RunsHaAgent = record.IsObject("haagent"),
+            Tags = TagsReader.ReadPublished(record.GetField("tags")),
             Position = record.GetLsn("xlog_location"),
             ReceiveLsn = record.GetLsn("receive_lsn"),
             ReplayLsn = record.GetLsn("replay_lsn"),
-            Timeline = TolerantJson.GetTimeline(record.GetField("timeline")),
+            Timeline = record.GetTimeline("timeline"),
             ReplicationState = WireFormat.ParseReplicationState(record.GetText("replication_state")),
             ReplicationStateText = record.GetText("replication_state"),
-            CheckpointAfterPromote = record.GetBool("checkpoint_after_promote"),
-            Pause = record.GetBool("pause") ?? false,
-            PendingRestart = record.GetBool("pending_restart") ?? false,
-            UsableLogicalSlots = GetExtensionFields(record) is { } fields ? ReadNames(fields, "logical_slots") : null,
-            Slots = ReadNames(GetExtensionFields(record), "slots"),
-            SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTimingFeature(extension),
-            WalKey = GetExtensionFields(record)?.GetText("wal_key"),
-            CheckpointerPid = TolerantJson.GetInteger(GetExtensionFields(record)?.GetField("checkpointer_pid")),
-            ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
-            ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
-            IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,
-            HasWriteFault = GetExtensionFields(record)?.GetBool("write_fault") ?? false,
-            ShortTtl = TolerantJson.GetInteger(GetExtensionFields(record)?.GetField("ttl"))
-                is { } seconds
-                    and > 0
-                    and < int.MaxValue
+            CheckpointAfterPromote = ValueParsers.ParseBool(record.GetText("checkpoint_after_promote")),
+            Pause = record.IsTrue("pause"),
+            PendingRestart = record.IsTrue("pending_restart"),
+            UsableLogicalSlots = record.IsObject("haagent") ? [.. record.GetTexts("haagent", "logical_slots")] : null,
+            Slots = [.. record.GetTexts("haagent", "slots")],
+            WalKey = record.GetText("haagent", "wal_key"),
+            CheckpointerPid = record.GetInteger("haagent", "checkpointer_pid"),
+            ReportsDcsRollback = record.IsTrue("haagent", "dcs_rollback"),
+            ClusterTimeline = record.GetTimeline("haagent", "cluster_timeline"),
+            IsDataUnverified = record.IsTrue("haagent", "data_unverified"),
+            HasWriteFault = record.IsTrue("haagent", "write_fault"),
+            ShortTtl = record.GetInteger("haagent", "ttl") is { } seconds and > 0 and < int.MaxValue
                 ? TimeSpan.FromSeconds(seconds)
                 : null,
         };
-
-    /// <summary>Returns the <c>haagent</c> object, which contains the fields that only HaAgent writes.</summary>
-    private static JsonElement? GetExtensionFields(JsonElement record) =>
-        record.GetStructure("haagent", JsonValueKind.Object);
-
-    private static ImmutableArray<string> ReadNames(JsonElement? extension, string field) =>
-        extension?.GetStructure(field, JsonValueKind.Array) is { } names
-            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
-            : [];
-
-    private static bool HasShortTimingFeature(JsonElement extension) =>
-        extension.GetStructure("features", JsonValueKind.Array) is { } features
-        && features.EnumerateArray().Any(feature => TolerantJson.GetText(feature) == ShortTimingFeature);
 
     /// <summary>
     /// Parses the format of early Patroni versions:
@@ -206,134 +187,25 @@ public static class MemberRecord
 
     private static JsonObject BuildHaAgentFields(MemberRecordFields fields)
     {
-        var section = new JsonObject
+        var invalid = fields.InvalidSettings.Select(setting => PrintableText.Escape(setting.Message));
+        return new JsonObject
         {
             ["version"] = ProductVersion.Current,
-            ["features"] = new JsonArray(ShortTimingFeature),
-        };
-        if (fields.ShortTtl is { } ttl)
-        {
-            section["ttl"] = (long)ttl.TotalSeconds;
-        }
-
-        if (!fields.ShortTimingBlocker.IsNone)
-        {
-            section["short_ttl_blocked_by"] = fields.ShortTimingBlocker.Value;
-        }
-
-        AddIfAny(section, "logical_slots", fields.UsableLogicalSlots);
-        AddIfAny(section, "slots", fields.Slots);
-        if (fields.WalKey is { } walKey)
-        {
-            section["wal_key"] = walKey;
-        }
-
-        if (fields.AgentCheckPort is { } agentCheckPort)
-        {
-            section["agent_check_port"] = agentCheckPort;
-        }
-
-        if (fields.CopiedBytes is { } copied)
-        {
-            section["copied_bytes"] = copied.Value;
-        }
-
-        if (fields.Problem is { } problem)
-        {
-            section["problem"] = PrintableText.Escape(problem); // The text may contain control characters.
-        }
-
-        if (!fields.InvalidSettings.IsEmpty)
-        {
-            var messages = fields
-                .InvalidSettings.Take(MaxInvalidSettings)
-                .Select(setting => (JsonNode)PrintableText.Escape(setting.Message));
-            section["invalid_settings"] = new JsonArray([.. messages]);
-        }
-
-        AddRecoveryFields(section, fields);
-        return section;
-    }
-
-    private static void AddRecoveryFields(JsonObject section, MemberRecordFields fields)
-    {
-        if (fields.ReportsDcsRollback)
-        {
-            section["dcs_rollback"] = true;
-            section["cluster_timeline"] = fields.ClusterTimeline.Value;
-        }
-
-        if (fields.RollbackReports > 0)
-        {
-            section["dcs_rollback_reports"] = fields.RollbackReports;
-        }
-
-        if (fields.HasWriteFault)
-        {
-            section["write_fault"] = true;
-        }
-
-        if (fields.IsDataUnverified)
-        {
-            section["data_unverified"] = true;
-        }
-
-        if (fields.CheckpointerPid is { } pid)
-        {
-            section["checkpointer_pid"] = pid;
-        }
-    }
-
-    private static void AddPendingRestart(JsonObject record, ImmutableArray<PendingParameter> pending)
-    {
-        if (pending.IsDefaultOrEmpty)
-        {
-            return;
-        }
-
-        var reasons = new JsonObject();
-        foreach (var parameter in pending)
-        {
-            reasons[parameter.Name] = new JsonObject
-            {
-                ["old_value"] = SecretMask.MaskParameter(parameter.Name, parameter.OldValue),
-                ["new_value"] = SecretMask.MaskParameter(parameter.Name, parameter.NewValue),
-            };
-        }
-
-        record["pending_restart"] = true;
-        record["pending_restart_reason"] = reasons;
-    }
-
-    private static void AddPositions(JsonObject record, MemberRecordFields fields)
-    {
-        AddIfKnown(record, "xlog_location", fields.XlogLocation);
-        AddIfKnown(record, "replay_lsn", fields.ReplayLsn);
-        AddIfKnown(record, "receive_lsn", fields.ReceiveLsn);
-        if (WireFormat.ReplicationStateText(fields.ReplicationState) is { } replicationState)
-        {
-            record["replication_state"] = replicationState;
-        }
-
-        if (fields.Timeline.IsKnown)
-        {
-            record["timeline"] = fields.Timeline.Value;
-        }
-    }
-
-    private static void AddIfAny(JsonObject section, string field, ImmutableArray<string> names)
-    {
-        if (!names.IsEmpty)
-        {
-            section[field] = new JsonArray([.. names.Select(name => (JsonNode)name)]);
-        }
-    }
-
-    private static void AddIfKnown(JsonObject record, string name, Lsn position)
-    {
-        if (position.IsKnown)
-        {
-            record[name] = position.Value;
-        }
+            ["ttl"] = (long?)fields.ShortTtl?.TotalSeconds,
+            ["short_ttl_blocked_by"] = fields.ShortTimingBlocker.IsNone ? null : fields.ShortTimingBlocker.Value,
+            ["logical_slots"] = JsonText.NonEmpty(fields.UsableLogicalSlots.ToJsonArray()),
+            ["slots"] = JsonText.NonEmpty(fields.Slots.ToJsonArray()),
+            ["wal_key"] = fields.WalKey,
+            ["agent_check_port"] = fields.AgentCheckPort,
+            ["copied_bytes"] = fields.CopiedBytes?.Value,
+            ["problem"] = fields.Problem is { } problem ? PrintableText.Escape(problem) : null,
+            ["invalid_settings"] = JsonText.NonEmpty(invalid.Take(MaxInvalidSettings).ToJsonArray()),
+            ["dcs_rollback"] = JsonText.Flag(fields.ReportsDcsRollback),
+            ["cluster_timeline"] = fields.ReportsDcsRollback ? fields.ClusterTimeline.Value : null,
+            ["dcs_rollback_reports"] = fields.RollbackReports > 0 ? fields.RollbackReports : null,
+            ["write_fault"] = JsonText.Flag(fields.HasWriteFault),
+            ["data_unverified"] = JsonText.Flag(fields.IsDataUnverified),
+            ["checkpointer_pid"] = fields.CheckpointerPid,
+        }.WithoutNulls();
     }
 }

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Cluster.Records;
 
@@ -27,12 +26,10 @@ public static class PoolerPauseRecord
 
         return new PoolerPause(
             record.GetText("id") ?? "",
-            new NodeName(record.GetText("leader") ?? ""),
-            DateTimeOffset.FromUnixTimeMilliseconds(TolerantJson.GetInteger(record.GetField("started_at_ms")) ?? 0),
-            TimeSpan.FromMilliseconds(record.GetInteger("limit_ms", defaultValue: 0)),
-            record.GetField("poolers") is { } poolers
-                ? [.. poolers.EnumerateObject().DistinctBy(entry => entry.Name).Select(ReadPooler)]
-                : []
+            record.GetNodeName("leader"),
+            DateTimeOffset.FromUnixTimeMilliseconds(record.GetInteger("started_at_ms") ?? 0),
+            TimeSpan.FromMilliseconds(record.GetInteger("limit_ms") ?? 0),
+            [.. record.GetFields("poolers").DistinctBy(entry => entry.Name).Select(ReadPooler)]
         );
     }
 
@@ -43,12 +40,7 @@ public static class PoolerPauseRecord
     public static string Write(PoolerPause pause)
     {
         ArgumentNullException.ThrowIfNull(pause);
-        var poolers = new JsonObject();
-        foreach (var pooler in pause.Poolers)
-        {
-            poolers[pooler.Address] = new JsonArray([.. pooler.Databases.Select(name => (JsonNode)name)]);
-        }
-
+        var poolers = pause.Poolers.ToJsonObject(pooler => pooler.Address, pooler => pooler.Databases.ToJsonArray());
         return JsonText.Compact(
             new JsonObject
             {
@@ -61,8 +53,7 @@ public static class PoolerPauseRecord
         );
     }
 
-    private static PausedPooler ReadPooler(JsonProperty entry) =>
-        new(entry.Name, [.. entry.Value.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]);
+    private static PausedPooler ReadPooler(JsonProperty entry) => new(entry.Name, [.. entry.Value.GetTexts()]);
 
     private static bool ArePoolersValid(JsonElement poolers) =>
         poolers.ValueKind == JsonValueKind.Object
@@ -70,5 +61,5 @@ public static class PoolerPauseRecord
 
     private static bool IsNameList(JsonElement names) =>
         names.ValueKind == JsonValueKind.Array
-        && names.EnumerateArray().All(name => TolerantJson.GetText(name) is { } text && PrintableText.IsName(text));
+        && names.EnumerateArray().All(name => name.GetText() is { } text && PrintableText.IsName(text));
 }

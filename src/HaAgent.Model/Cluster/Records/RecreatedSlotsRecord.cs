@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Cluster.Records;
 
@@ -30,7 +29,7 @@ public static class RecreatedSlotsRecord
             .Where(entry => entry.Value.ValueKind == JsonValueKind.Object)
             .Select(entry => new RecreatedSlot(
                 entry.Name,
-                new NodeName(entry.Value.GetText("member") ?? ""),
+                entry.Value.GetNodeName("member"),
                 entry.Value.GetText("at") ?? ""
             ));
         return new([.. slots.DistinctBy(slot => slot.Name)], key.Version);
@@ -40,22 +39,17 @@ public static class RecreatedSlotsRecord
     /// Returns the JSON for the key, for example <c>{"reports":{"member":"b","at":"2030-01-01T03:00:00+00:00"}}</c>.
     /// </summary>
     /// <param name="slots">The slots, which must have distinct names.</param>
-    public static string Write(IEnumerable<RecreatedSlot> slots)
-    {
-        ArgumentNullException.ThrowIfNull(slots);
-        var record = new JsonObject();
-        foreach (var slot in slots)
-        {
-            record[slot.Name] = new JsonObject { ["member"] = slot.Member.Value, ["at"] = slot.At };
-        }
-
-        return JsonText.Compact(record);
-    }
+    public static string Write(IEnumerable<RecreatedSlot> slots) =>
+        JsonText.Compact(
+            slots.ToJsonObject(
+                slot => slot.Name,
+                slot => new JsonObject { ["member"] = slot.Member.Value, ["at"] = slot.At }
+            )
+        );
 
     private static string? Validate(JsonElement record) =>
         record.EnumerateObject().All(IsPrintable) ? null : "an entry is not short, printable text";
 
     private static bool IsPrintable(JsonProperty entry) =>
-        PrintableText.IsName(entry.Name)
-        && (entry.Value.ValueKind != JsonValueKind.Object || FieldRule.Check(entry.Value, Rules) is null);
+        PrintableText.IsName(entry.Name) && FieldRule.Check(entry.Value, Rules) is null;
 }

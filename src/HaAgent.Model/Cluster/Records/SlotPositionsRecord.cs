@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Cluster.Records;
 
 /// <summary>
-/// Parses the LSNs of replication slots in the <c>status</c> key and in the body of <c>POST /failsafe</c>.
+/// Reads and writes the LSNs of replication slots in the <c>status</c> key and in the body of <c>POST /failsafe</c>.
 /// </summary>
 public static class SlotPositionsRecord
 {
@@ -17,17 +19,12 @@ public static class SlotPositionsRecord
     /// <remarks>
     /// A slot with an invalid LSN maps to <see cref="Lsn.Unknown"/>. If a name is repeated, the last entry applies.
     /// </remarks>
-    public static ImmutableDictionary<string, Lsn> Read(JsonElement record)
-    {
-        var positions = ImmutableDictionary.CreateBuilder<string, Lsn>(StringComparer.Ordinal);
-        if (record.GetStructure("slots", JsonValueKind.Object) is { } slots)
-        {
-            foreach (var slot in slots.EnumerateObject())
-            {
-                positions[slot.Name] = TolerantJson.GetLsn(slot.Value);
-            }
-        }
+    public static ImmutableDictionary<string, Lsn> Read(JsonElement record) =>
+        ImmutableDictionary<string, Lsn>.Empty.SetItems(ReadPositions(record.GetEmbedded("slots")));
 
-        return positions.ToImmutable();
-    }
+    internal static IEnumerable<KeyValuePair<string, Lsn>> ReadPositions(JsonElement positions) =>
+        positions.GetFields().Select(field => KeyValuePair.Create(field.Name, field.Value.GetLsn()));
+
+    internal static JsonObject ToJson(IEnumerable<KeyValuePair<string, Lsn>> positions) =>
+        positions.ToJsonObject(position => position.Key, position => position.Value.Value);
 }

@@ -46,12 +46,12 @@ public static class StatusRecord
             return lastGood with { Raw = raw, FinalTimeline = default };
         }
 
-        var extension = record.GetStructure("haagent", JsonValueKind.Object);
+        var flushed = SlotPositionsRecord.ReadPositions(record.GetField("haagent", "flushed"));
         return new(record.GetLsn("optime"), SlotPositionsRecord.Read(record), ReadRetainSlots(record))
         {
-            Timeline = TolerantJson.GetTimeline(extension?.GetField("timeline")),
-            Flushed = ReadFlushedLsns(extension),
-            FinalTimeline = TolerantJson.GetTimeline(record.GetField(FinalTimelineField)),
+            Timeline = record.GetTimeline("haagent", "timeline"),
+            Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
+            FinalTimeline = record.GetTimeline(FinalTimelineField),
             Raw = raw,
         };
     }
@@ -72,38 +72,17 @@ public static class StatusRecord
         IEnumerable<KeyValuePair<string, Lsn>>? flushed = null
     )
     {
-        var record = new JsonObject { ["optime"] = optime.Value };
-        var positions = new JsonObject();
-        foreach (var (name, position) in slots)
+        var members = SlotPositionsRecord.ToJson((flushed ?? []).OrderBy(member => member.Key, StringComparer.Ordinal));
+        var record = new JsonObject
         {
-            positions[name] = position.Value;
-        }
-
-        if (positions.Count > 0)
-        {
-            record["slots"] = positions;
-        }
-
-        var retained = new JsonArray();
-        foreach (var name in retainSlots.Order(StringComparer.Ordinal))
-        {
-            retained.Add((JsonNode)name);
-        }
-
-        if (retained.Count > 0)
-        {
-            record["retain_slots"] = retained;
-        }
-
-        if (timeline.IsKnown)
-        {
-            var members = (flushed ?? [])
-                .OrderBy(member => member.Key, StringComparer.Ordinal)
-                .Select(member => KeyValuePair.Create(member.Key, (JsonNode?)member.Value.Value));
-            record["haagent"] = new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = new JsonObject(members) };
-        }
-
-        return JsonText.Compact(record);
+            ["optime"] = optime.Value,
+            ["slots"] = JsonText.NonEmpty(SlotPositionsRecord.ToJson(slots)),
+            ["retain_slots"] = JsonText.NonEmpty(retainSlots.Order(StringComparer.Ordinal).ToJsonArray()),
+            ["haagent"] = timeline.IsKnown
+                ? new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = members }
+                : null,
+        };
+        return JsonText.Compact(record.WithoutNulls());
     }
 
     /// <summary>
@@ -115,24 +94,16 @@ public static class StatusRecord
     /// </param>
     public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default)
     {
-        var record = new JsonObject { ["optime"] = optime.Value };
-        if (finalTimeline.IsKnown)
+        var old = JsonInput.Parse(stored);
+        var record = new JsonObject
         {
-            record[FinalTimelineField] = finalTimeline.Value;
-        }
-
-        if (JsonInput.ParseObject(stored, allowDuplicates: true) is { } old)
-        {
-            foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots", "haagent"])
-            {
-                if (old[field] is { } kept)
-                {
-                    record[field] = kept.DeepClone();
-                }
-            }
-        }
-
-        return JsonText.Compact(record);
+            ["optime"] = optime.Value,
+            [FinalTimelineField] = finalTimeline.IsKnown ? finalTimeline.Value : null,
+            ["slots"] = old.CopyField("slots"),
+            ["retain_slots"] = old.CopyField("retain_slots"),
+            ["haagent"] = old.CopyField("haagent"),
+        };
+        return JsonText.Compact(record.WithoutNulls());
     }
 
     private static string? Validate(JsonElement record) =>
@@ -142,27 +113,6 @@ public static class StatusRecord
 
     private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
 
-    private static ImmutableDictionary<string, Lsn> ReadFlushedLsns(JsonElement? extension)
-    {
-        var flushed = ImmutableDictionary<string, Lsn>.Empty;
-        if (extension?.GetStructure("flushed", JsonValueKind.Object) is not { } members)
-        {
-            return flushed;
-        }
-
-        foreach (var member in members.EnumerateObject())
-        {
-            if (TolerantJson.GetLsn(member.Value) is { IsKnown: true } lsn)
-            {
-                flushed = flushed.SetItem(member.Name, lsn);
-            }
-        }
-
-        return flushed;
-    }
-
     private static ImmutableArray<string> ReadRetainSlots(JsonElement record) =>
-        record.GetStructure("retain_slots", JsonValueKind.Array) is { } names
-            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
-            : [];
+        [.. record.GetEmbedded("retain_slots").GetTexts()];
 }

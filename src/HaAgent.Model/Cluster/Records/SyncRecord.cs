@@ -34,7 +34,7 @@ public static class SyncRecord
         return record.GetText("leader") is { } leader
             ? new SyncState(
                 new NodeName(leader),
-                record.GetInteger("quorum", defaultValue: 0),
+                (int)(record.GetInteger("quorum") ?? 0),
                 [.. Split(record.GetText("sync_standby"))],
                 key.Version
             )

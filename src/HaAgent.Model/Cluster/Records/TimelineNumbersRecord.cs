@@ -23,10 +23,10 @@ public static class TimelineNumbersRecord
     {
         return problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is { } record
             ? new TimelineNumbers(
-                TolerantJson.GetTimeline(record.GetField("highest")),
-                TolerantJson.GetTimeline(record.GetField("current")),
-                new NodeName(record.GetText("leader") ?? ""),
-                new(TolerantJson.GetTimeline(record.GetField("parent")), record.GetLsn("from")),
+                record.GetTimeline("highest"),
+                record.GetTimeline("current"),
+                record.GetNodeName("leader"),
+                new(record.GetTimeline("parent"), record.GetLsn("from")),
                 key.Version
             )
             : lastGood with

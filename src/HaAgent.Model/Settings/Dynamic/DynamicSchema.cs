@@ -227,7 +227,7 @@ internal static partial class DynamicSchema
 
     private static bool IsHost(string host) =>
         HostCharacters().IsMatch(host)
-        && (!host.Contains(':', StringComparison.Ordinal) || Ipv6Text.IsAddress(host.Trim('[', ']')));
+        && (!host.Contains(':', StringComparison.Ordinal) || ValueParsers.IsIpv6Address(host.Trim('[', ']')));
 
     private static bool IsPort(string port) =>
         port.All(char.IsAsciiDigit) && port[0] != '0' && ValueParsers.ParseInteger(port) <= ushort.MaxValue;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Net;
+using HaAgent.Client.Requests;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
@@ -13,16 +13,17 @@ namespace HaAgent.Rest.PeerClient;
 internal static class FailsafeResponseParser
 {
     /// <summary>Parses the response, and never throws. A malformed response counts as a refusal.</summary>
-    public static FailsafeResponse Parse(NodeName member, HttpResponseMessage response, string body)
+    public static FailsafeResponse Parse(NodeName member, MemberReply response)
     {
-        if (response.StatusCode != HttpStatusCode.OK || body != "Accepted")
+        if (response.Status is null)
         {
-            var text = body.StartsWith('<') ? response.ReasonPhrase ?? "" : body;
-            return new FailsafeResponse(
-                member,
-                PromisedFor: null,
-                $"{(int)response.StatusCode} {PrintableText.Excerpt(text)}"
-            );
+            return new FailsafeResponse(member, PromisedFor: null, response.Text);
+        }
+
+        if (response.Status != 200 || response.Text != "Accepted")
+        {
+            var text = response.Text.StartsWith('<') ? response.ReasonPhrase ?? "" : response.Text;
+            return new FailsafeResponse(member, PromisedFor: null, $"{response.Status} {PrintableText.Excerpt(text)}");
         }
 
         if (ParsePromiseDuration(GetHeader(response, "ttl")) is not { } promisedFor)
@@ -47,6 +48,6 @@ internal static class FailsafeResponseParser
             : null;
     }
 
-    private static string? GetHeader(HttpResponseMessage response, string name) =>
-        response.Headers.TryGetValues(name, out var values) ? values.First() : null;
+    private static string? GetHeader(MemberReply response, string name) =>
+        response.Headers is { } headers && headers.TryGetValues(name, out var values) ? values.First() : null;
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Net.Sockets;
-using System.Text;
+using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Election;
 using HaAgent.Diagnostics.Explanations;
@@ -9,7 +8,6 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Rest.Status;
-using HaAgent.Rest.Tls;
 using HaAgent.Rest.WalTransfer;
 using HaAgent.Runtime.Ports;
 
@@ -20,8 +18,8 @@ namespace HaAgent.Rest.PeerClient;
 /// A missing response proves nothing about a member (invariant S6 in docs/invariants.md). Only a refused connection
 /// proves that no agent is listening. A TLS failure proves that the member is alive.
 /// <para>
-/// The HA loop calls this class on the event loop thread. To keep I/O and parsing off that thread, this class,
-/// <see cref="MemberClient"/> and <see cref="MemberTlsStream"/> use <c>ConfigureAwait(false)</c>.
+/// The HA loop calls this class on the event loop thread. To keep I/O and parsing off that thread, it uses
+/// <c>ConfigureAwait(false)</c>.
 /// </para>
 /// </remarks>
 internal sealed class HttpPeerClient : IPeers, IDisposable
@@ -36,8 +34,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
-    private readonly MemberClient _client;
-    private readonly CancellationTokenSource _stop = new();
+    private readonly AgentMemberClient _client;
 
     /// <summary>The last TLS error that was logged for each member.</summary>
     private readonly ConcurrentDictionary<NodeName, string> _tlsErrors = new();
@@ -45,10 +42,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private long _nextCheckAt;
 
     /// <param name="settings">See <see cref="ApplyOptions"/>.</param>
-    /// <param name="connectTimeout">
-    /// The timeout for opening a connection; null uses <see cref="MemberClient.DefaultConnectTimeout"/>. It is measured
-    /// on the system clock, not on <paramref name="clock"/>.
-    /// </param>
+    /// <param name="connectTimeout">The timeout for opening a connection; null for the default.</param>
     public HttpPeerClient(
         TimeProvider clock,
         ILoggerFactory loggerFactory,
@@ -58,7 +52,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     {
         _clock = clock;
         _logger = loggerFactory.CreateLogger("HaAgent.Peers");
-        _client = new MemberClient(settings, connectTimeout ?? MemberClient.DefaultConnectTimeout, _logger);
+        _client = new AgentMemberClient(settings, clock, _logger, connectTimeout);
     }
 
     /// <summary>Sets the credentials and certificates for later requests.</summary>
@@ -110,27 +104,18 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async Task<ApiProbeResult> IdentifyAsync(Uri api, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(timeout, _clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        try
+        var reply = await SendAsync(
+            new(NodeName.None, api.OriginalString),
+            new(HttpMethod.Get, "", timeout),
+            cancellationToken
+        );
+        return reply.Failure switch
         {
-            using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), linked.Token);
-            var body = await response.Content.ReadAsByteArrayAsync(linked.Token);
-            return StatusDocument.Identify(body);
-        }
-        catch (HttpRequestException e)
-            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
-        {
-            return ApiProbeResult.Refused;
-        }
-        catch (Exception e) when (PeerTlsException.Find(e) is not null)
-        {
-            return ApiProbeResult.Unidentified; // The TLS handshake failed, but a server is listening.
-        }
-        catch (Exception e) when (IsRequestFailure(e) && !cancellationToken.IsCancellationRequested)
-        {
-            return ApiProbeResult.NoResponse;
-        }
+            null => StatusDocument.Identify(reply.Bytes),
+            MemberFailure.Refused => ApiProbeResult.Refused,
+            MemberFailure.Tls => ApiProbeResult.Unidentified,
+            _ => ApiProbeResult.NoResponse,
+        };
     }
 
     public async Task<ImmutableArray<PeerReading>> PollAsync(
@@ -139,9 +124,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(timeout, _clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        var readings = await Task.WhenAll(peers.Select(peer => PollPeerAsync(peer, linked.Token)))
+        var readings = await Task.WhenAll(peers.Select(peer => PollPeerAsync(peer, timeout, cancellationToken)))
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return [.. readings];
@@ -154,43 +137,31 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(timeout, _clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        var responses = await Task.WhenAll(peers.Select(peer => SendFailsafeRequestAsync(peer, body, linked.Token)))
+        var request = new MemberRequest(HttpMethod.Post, "failsafe", timeout, body);
+        var replies = await Task.WhenAll(peers.Select(peer => SendAsync(peer, request, cancellationToken)))
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
-        return [.. responses];
+        return [.. peers.Zip(replies, (peer, reply) => FailsafeResponseParser.Parse(peer.Name, reply))];
     }
 
     public async Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
     {
-        if (ParseApiUrl(peer) is not { } url)
-        {
-            return $"its address cannot be used: {peer.ApiUrl}";
-        }
-
-        using var deadline = new CancellationTokenSource(timeout, _clock);
+        var deadline = Instant.Now(_clock) + timeout;
         var encryption = Task.Run(() => WalCipher.ForThisProcess.Encrypt(chunk, publicKey));
         if (await encryption.ConfigureAwait(false) is not { } message)
         {
             return "the wal_key in its member key is invalid";
         }
 
-        try
+        var remaining = TimeSpan.FromTicks(Math.Max(0, (deadline - Instant.Now(_clock)).Ticks));
+        var reply = await SendAsync(peer, new(HttpMethod.Post, "wal", remaining) { Bytes = message })
+            .ConfigureAwait(false);
+        return reply.Status switch
         {
-            using var content = new ByteArrayContent(message);
-            using var response = await _client
-                .SendAsync(HttpMethod.Post, new Uri(url, "/wal"), deadline.Token, content)
-                .ConfigureAwait(false);
-            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
-            return response.IsSuccessStatusCode
-                ? null
-                : $"HTTP {(int)response.StatusCode}: {PrintableText.Excerpt(Encoding.UTF8.GetString(body))}";
-        }
-        catch (Exception e) when (IsRequestFailure(e))
-        {
-            return DescribeFailure(e);
-        }
+            null => reply.Text,
+            >= 200 and < 300 => null,
+            _ => $"HTTP {reply.Status}: {PrintableText.Excerpt(reply.Text)}",
+        };
     }
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
@@ -206,161 +177,65 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     /// <returns>The body, whatever the status code; or else the reason why there is none.</returns>
     public async Task<(string? Body, PeerFailure? Failure)> GetAsync(Member member, string path, TimeSpan timeout)
     {
-        if (ParseApiUrl(new PeerAddress(member.Name, member.ApiUrl ?? "")) is not { } url)
+        var reply = await _client.GetAsync(member, path, timeout, CancellationToken.None).ConfigureAwait(false);
+        return reply.Failure switch
         {
-            return default;
-        }
-
-        using var deadline = new CancellationTokenSource(timeout, _clock);
-        try
-        {
-            using var response = await _client
-                .SendAsync(HttpMethod.Get, new Uri(url, "/" + path), deadline.Token)
-                .ConfigureAwait(false);
-            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
-            return (Encoding.UTF8.GetString(body), null);
-        }
-        catch (Exception e) when (PeerTlsException.Find(e) is not null)
-        {
-            return (null, PeerFailure.TlsFailed);
-        }
-        catch (Exception e) when (IsRequestFailure(e))
-        {
-            var isRefused = e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            return (null, isRefused ? PeerFailure.Refused : PeerFailure.TimedOut);
-        }
+            null => (reply.Text, null),
+            MemberFailure.UnusableUrl => (null, null),
+            { } failure => (null, ToPeerFailure(failure)),
+        };
     }
 
-    public void Dispose()
-    {
-        _stop.Cancel();
-        _client.Dispose();
-        _stop.Dispose();
-    }
+    public void Dispose() => _client.Dispose();
 
-    private static bool IsRequestFailure(Exception e) =>
-        e is HttpRequestException or SocketException or IOException or OperationCanceledException;
-
-    /// <summary>Returns the member's REST API URL, or null if it is not an absolute HTTP or HTTPS URL.</summary>
-    private static Uri? ParseApiUrl(PeerAddress peer) =>
-        Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
-
-    private static string DescribeFailure(Exception e) =>
-        e is OperationCanceledException ? "no response in time" : PeerTlsException.Find(e)?.Message ?? e.Message;
-
-    private async Task<FailsafeResponse> SendFailsafeRequestAsync(
-        PeerAddress peer,
-        string requestBody,
-        CancellationToken cancellationToken
-    )
-    {
-        if (ParseApiUrl(peer) is not { } url)
+    private static PeerFailure ToPeerFailure(MemberFailure failure) =>
+        failure switch
         {
-            return new FailsafeResponse(peer.Name, PromisedFor: null, $"its address cannot be used: {peer.ApiUrl}");
-        }
+            MemberFailure.Refused => PeerFailure.Refused,
+            MemberFailure.Tls => PeerFailure.TlsFailed,
+            _ => PeerFailure.TimedOut,
+        };
 
-        try
-        {
-            using var content = new StringContent(requestBody, Encoding.UTF8, "application/json");
-            using var response = await _client
-                .SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), cancellationToken, content)
-                .ConfigureAwait(false);
-            var text = Encoding.UTF8.GetString(
-                await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
-            ); // Ignore the charset header, which a proxy may have changed.
-            return FailsafeResponseParser.Parse(peer.Name, response, text);
-        }
-        catch (Exception e) when (IsRequestFailure(e))
-        {
-            return new FailsafeResponse(peer.Name, PromisedFor: null, DescribeFailure(e));
-        }
-    }
+    private Task<MemberReply> SendAsync(PeerAddress peer, MemberRequest request, CancellationToken token = default) =>
+        _client.SendAsync(new Member { Name = peer.Name, ApiUrl = peer.ApiUrl }, request, token);
 
-    private async Task<PeerReading> PollPeerAsync(PeerAddress peer, CancellationToken cancellationToken)
+    private async Task<PeerReading> PollPeerAsync(PeerAddress peer, TimeSpan timeout, CancellationToken token)
     {
         var requestedAt = Instant.Now(_clock);
-        if (ParseApiUrl(peer) is not { } url)
+        var reply = await SendAsync(peer, new(HttpMethod.Get, Path: null, timeout), token).ConfigureAwait(false);
+        if (reply.Failure == MemberFailure.UnusableUrl)
         {
             PeersLog.UnusableUrl(_logger, peer.Name.Value, peer.ApiUrl);
-            return new PeerReading(peer.Name, requestedAt, new PeerResponse.Unreachable(PeerFailure.TimedOut));
         }
 
-        var peerResponse = await FetchStatusAsync(peer, url, cancellationToken).ConfigureAwait(false);
-        return new PeerReading(peer.Name, requestedAt, peerResponse);
+        LogOutcome(peer, reply);
+        var response = reply.Failure is { } failure
+            ? new PeerResponse.Unreachable(ToPeerFailure(failure))
+            : PeerStatusParser.Parse(reply.Bytes);
+        return new PeerReading(peer.Name, requestedAt, response);
     }
 
-    private async Task<PeerResponse> FetchStatusAsync(PeerAddress peer, Uri url, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var response = await _client.SendAsync(HttpMethod.Get, url, cancellationToken).ConfigureAwait(false);
-            var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-            RecordSuccess(peer);
-            return PeerStatusParser.Parse(body);
-        }
-        catch (HttpRequestException e)
-            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
-        {
-            return new PeerResponse.Unreachable(PeerFailure.Refused);
-        }
-        catch (Exception e) when (PeerTlsException.Find(e) is not null)
-        {
-            RecordFailure(peer, e);
-            return new PeerResponse.Unreachable(PeerFailure.TlsFailed);
-        }
-        catch (Exception e) when (IsRequestFailure(e))
-        {
-            // A timeout, a reset, a missing route or a failed DNS lookup does not show whether the member is alive. An
-            // unwrapped SocketException occurs if the connection is reset before HttpClient reads the remote address.
-            PeersLog.NoResponse(_logger, peer.Name.Value, e.Message);
-            return new PeerResponse.Unreachable(PeerFailure.TimedOut);
-        }
-    }
-
-    private async Task WarmUpConnectionAsync(PeerAddress peer)
-    {
-        if (ParseApiUrl(peer) is not { } url)
-        {
-            return;
-        }
-
-        try
-        {
-            using var deadline = new CancellationTokenSource(WarmUpTimeout, _clock);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, deadline.Token);
-            using var response = await _client
-                .SendAsync(HttpMethod.Options, new Uri(url, "/"), linked.Token)
-                .ConfigureAwait(false);
-            RecordSuccess(peer);
-        }
-        catch (Exception e) when (IsRequestFailure(e) || e is ObjectDisposedException)
-        {
-            RecordFailure(peer, e);
-        }
-    }
-
-    private void RecordSuccess(PeerAddress peer)
-    {
-        if (_tlsErrors.TryRemove(peer.Name, out _))
-        {
-            PeersLog.TlsRecovered(_logger, peer.Name.Value);
-        }
-    }
+    private async Task WarmUpConnectionAsync(PeerAddress peer) =>
+        LogOutcome(peer, await SendAsync(peer, new(HttpMethod.Options, "", WarmUpTimeout)).ConfigureAwait(false));
 
     /// <summary>
     /// Logs a failed request. A TLS failure is logged as an error, once per member and error text. Such a failure needs
     /// an operator, because an election that cannot query the member may promote a replica that lacks commits.
     /// </summary>
-    private void RecordFailure(PeerAddress peer, Exception e)
+    private void LogOutcome(PeerAddress peer, MemberReply reply)
     {
-        if (PeerTlsException.Find(e) is not { Message: var tlsError })
+        switch (reply.Failure)
         {
-            PeersLog.NoResponse(_logger, peer.Name.Value, e.Message);
-        }
-        else if (!_tlsErrors.TryGetValue(peer.Name, out var logged) || logged != tlsError)
-        {
-            _tlsErrors[peer.Name] = tlsError;
-            PeersLog.TlsFailed(_logger, peer.Name.Value, tlsError);
+            case null when _tlsErrors.TryRemove(peer.Name, out _):
+                PeersLog.TlsRecovered(_logger, peer.Name.Value);
+                break;
+            case MemberFailure.Tls when _tlsErrors.GetValueOrDefault(peer.Name) != reply.Text:
+                _tlsErrors[peer.Name] = reply.Text;
+                PeersLog.TlsFailed(_logger, peer.Name.Value, reply.Text);
+                break;
+            case not null:
+                PeersLog.NoResponse(_logger, peer.Name.Value, reply.Text);
+                break;
         }
     }
 }

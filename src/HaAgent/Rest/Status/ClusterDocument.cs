@@ -1,6 +1,7 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Members;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
@@ -14,117 +15,68 @@ namespace HaAgent.Rest.Status;
 /// </summary>
 internal static class ClusterDocument
 {
-    private const int DefaultPostgresPort = 5432;
-
-    private static readonly string[] CopiedMemberFields =
-    [
-        "pending_restart",
-        "pending_restart_reason",
-        "scheduled_restart",
-        "tags",
-    ];
-
     public static byte[] Render(ClusterState cluster, string scope, HaSettings? effectiveSettings)
     {
         var modes = ClusterModes.FromConfig(cluster.Config, effectiveSettings);
-        var members = cluster.Members.OrderBy(member => member.Name.Value, StringComparer.Ordinal);
+        var members = cluster.Members.Select(member => new ListedMember(member, cluster, modes));
         var document = new JsonObject
         {
-            ["members"] = new JsonArray([.. members.Select(member => DescribeMember(member, cluster, modes))]),
+            ["members"] = new JsonArray([
+                .. members.OrderBy(member => member.Name, StringComparer.Ordinal).Select(DescribeMember),
+            ]),
+            ["pause"] = JsonText.Flag(modes.IsPaused),
+            ["scheduled_switchover"] = cluster.Failover.ScheduledAt is { } at ? Describe(cluster.Failover, at) : null,
+            ["scope"] = scope,
         };
-        if (modes.IsPaused)
-        {
-            document["pause"] = true;
-        }
-
-        if (cluster.Failover is { ScheduledAt: { } at } failover)
-        {
-            var scheduled = new JsonObject { ["at"] = IsoTime.Format(at) };
-            AddIfSet(scheduled, "from", failover.Leader);
-            AddIfSet(scheduled, "to", failover.Candidate);
-            document["scheduled_switchover"] = scheduled;
-        }
-
-        document["scope"] = scope;
-        return JsonText.SpacedBytes(document);
+        return JsonText.SpacedBytes(document.WithoutNulls());
     }
 
-    public static byte[] RenderHistory(ClusterState cluster)
-    {
-        var lines = new JsonArray();
-        foreach (var line in cluster.History ?? [])
+    public static byte[] RenderHistory(ClusterState cluster) =>
+        JsonText.SpacedBytes(HistoryRecord.ToJson(cluster.History ?? []));
+
+    public static byte[] RenderFailsafe(IEnumerable<KeyValuePair<string, string>> members) =>
+        JsonText.SpacedBytes(members.ToJsonObject(member => member.Key, member => member.Value));
+
+    private static JsonObject Describe(FailoverRequest request, DateTimeOffset at) =>
+        new JsonObject
         {
-            var items = new JsonArray(line.ParentTimeline.Value, line.SwitchPoint.Value, line.Reason);
-            if (line.Timestamp is not null)
-            {
-                items.Add((JsonNode)line.Timestamp);
-                if (line.NewLeader is not null)
-                {
-                    items.Add((JsonNode)line.NewLeader);
-                }
-            }
+            ["at"] = IsoTime.Format(at),
+            ["from"] = request.Leader.IsNone ? null : request.Leader.Value,
+            ["to"] = request.Candidate.IsNone ? null : request.Candidate.Value,
+        }.WithoutNulls();
 
-            lines.Add((JsonNode)items);
-        }
-
-        return JsonText.SpacedBytes(lines);
-    }
-
-    public static byte[] RenderFailsafe(IEnumerable<KeyValuePair<string, string>> members)
+    private static JsonObject DescribeMember(ListedMember listed)
     {
-        var document = new JsonObject();
-        foreach (var (name, url) in members)
+        var member = listed.Member;
+        var json = new JsonObject
         {
-            document[name] = url;
-        }
-
-        return JsonText.SpacedBytes(document);
-    }
-
-    private static JsonObject DescribeMember(Member member, ClusterState cluster, ClusterModes modes)
-    {
-        var memberRecord = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
-        var isLeader = cluster.LeaderName == member.Name && !member.Name.IsNone;
-        var leadsAsPrimary = isLeader && !modes.IsStandbyCluster;
-        var publishedState =
-            memberRecord["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
-                ? state.GetValue<string>()
-                : "";
-        var memberJson = new JsonObject
-        {
-            ["name"] = member.Name.Value,
-            ["role"] = GetRole(member, isLeader, cluster, modes),
-            ["state"] = leadsAsPrimary ? publishedState : member.ReplicationStateText ?? publishedState,
+            ["name"] = listed.Name,
+            ["role"] = listed.Role,
+            ["state"] = listed.State,
             ["api_url"] = member.ApiUrl,
+            ["host"] = listed.Address?.Host.ToLowerInvariant(),
+            ["port"] = listed.Address?.Port,
+            ["timeline"] = member.Timeline.IsKnown ? member.Timeline.Value : null,
+            ["pending_restart"] = listed.Record.CopyField("pending_restart"),
+            ["pending_restart_reason"] = listed.Record.CopyField("pending_restart_reason"),
+            ["scheduled_restart"] = listed.Record.CopyField("scheduled_restart"),
+            ["tags"] = listed.Record.CopyField("tags"),
         };
-        if (Uri.TryCreate(member.ConnUrl, UriKind.Absolute, out var url) && url.Host.Length > 0)
+        MaskPendingRestartSecrets(json["pending_restart_reason"] as JsonObject ?? []);
+        if (!listed.IsLeader)
         {
-            memberJson["host"] = url.Host.Trim('[', ']');
-            memberJson["port"] = url.Port > 0 ? url.Port : DefaultPostgresPort;
+            AddLagAndLsn("receive_lag", "receive_lsn", member.ReceiveLsn);
+            AddLagAndLsn("replay_lag", "replay_lsn", member.ReplayLsn);
+            AddLagAndLsn("lag", "lsn", member.Position);
         }
 
-        if (member.Timeline.IsKnown)
-        {
-            memberJson["timeline"] = member.Timeline.Value;
-        }
+        return json.WithoutNulls(except: "api_url");
 
-        foreach (var name in CopiedMemberFields)
+        void AddLagAndLsn(string lagName, string lsnName, Lsn position)
         {
-            if (memberRecord.TryGetPropertyValue(name, out var value))
-            {
-                memberJson[name] = value?.DeepClone();
-            }
+            json[lagName] = position.IsKnown ? listed.GetLag(position) : (JsonNode)"unknown";
+            json[lsnName] = position.IsKnown ? position.ToString() : "unknown";
         }
-
-        MaskPendingRestartSecrets(memberJson["pending_restart_reason"] as JsonObject ?? []);
-        if (!isLeader)
-        {
-            AddLagAndLsn(memberJson, "receive_lag", "receive_lsn", member.ReceiveLsn, cluster.Status.Optime);
-            AddLagAndLsn(memberJson, "replay_lag", "replay_lsn", member.ReplayLsn, cluster.Status.Optime);
-            AddLagAndLsn(memberJson, "lag", "lsn", member.Position, cluster.Status.Optime);
-        }
-
-        return memberJson;
     }
 
     private static void MaskPendingRestartSecrets(JsonObject reasons)
@@ -138,35 +90,6 @@ internal static class ClusterDocument
                     change![key] = SecretMask.MaskParameter(parameter, text);
                 }
             }
-        }
-    }
-
-    public static string GetRole(Member member, bool isLeader, ClusterState cluster, ClusterModes modes)
-    {
-        if (isLeader)
-        {
-            return modes.IsStandbyCluster ? "standby_leader" : "leader";
-        }
-
-        if (modes.CountsAsSynchronous(cluster.Sync, member.Name.Value))
-        {
-            return modes.IsQuorum ? "quorum_standby" : "sync_standby";
-        }
-
-        return "replica";
-    }
-
-    private static void AddLagAndLsn(JsonObject memberJson, string lagName, string lsnName, Lsn position, Lsn leaderLsn)
-    {
-        memberJson[lagName] = position.IsKnown ? Math.Max(0, leaderLsn.AheadOf(position).Value) : (JsonNode)"unknown";
-        memberJson[lsnName] = position.IsKnown ? position.ToString() : "unknown";
-    }
-
-    private static void AddIfSet(JsonObject document, string key, NodeName name)
-    {
-        if (!name.IsNone)
-        {
-            document[key] = name.Value;
         }
     }
 }

@@ -1,3 +1,4 @@
+using HaAgent.Client.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;

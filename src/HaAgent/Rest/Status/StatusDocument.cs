@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Reasons;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -33,67 +34,45 @@ internal static class StatusDocument
     /// <param name="logRecordsLost">Log records that were not written since the agent started.</param>
     public static byte[] Render(ReportedNodeState node, int logQueueLength, long logRecordsLost)
     {
-        var status = node.Status;
+        var (status, sql) = (node.Status, node.Sql);
+        var identifier = (node.Reading.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        var isLogBacklogged = logQueueLength > MaxUnreportedLogQueueLength;
         var document = new JsonObject
         {
             ["state"] = node.State is { } state ? WireFormat.StateText(state) : UnknownState,
+            ["postmaster_start_time"] = sql?.PostmasterStartTime is { } at ? IsoTime.FormatWithSpace(at) : null,
+            ["role"] = WireFormat.RoleText(node.Role),
+            ["server_version"] = sql is null ? null : node.Reading.ServerVersion,
+            ["xlog"] = BuildPosition(node),
+            ["quorum_standby"] = JsonText.Flag(sql is not null && node.IsQuorumStandby),
+            ["sync_standby"] = JsonText.Flag(sql is not null && node.IsSyncStandby),
+            ["timeline"] = sql is { Timeline.IsKnown: true } ? sql.Timeline.Value : null,
+            ["replication_state"] = WireFormat.ReplicationStateText(node.DisplayedReplicationState),
+            ["replication"] = JsonText.NonEmpty(new JsonArray([.. (sql?.WalSenders ?? []).Select(BuildWalSender)])),
+            ["pause"] = JsonText.Flag(status.IsPaused),
+            ["cluster_unlocked"] = JsonText.Flag(node.IsUnlocked),
+            ["failsafe_mode_is_active"] = JsonText.Flag(status.IsFailsafeActive),
+            ["dcs_last_seen"] = status.DcsLastSeen?.ToUnixTimeSeconds() ?? 0,
+            ["tags"] = JsonText.NonEmpty(JsonNode.Parse(status.Settings.Tags.Json)),
+            ["database_system_identifier"] = identifier is "" ? null : identifier,
+            ["pending_restart"] = JsonText.Flag(!status.PendingRestart.IsDefaultOrEmpty),
+            ["pending_restart_reason"] = MemberRecord.DescribePendingRestart(status.PendingRestart),
+            ["patroni"] = BuildPatroniSection(status.Scope, status.Name.Value),
+            ["scheduled_restart"] = JsonInput.Parse(status.ScheduledRestart?.Json).CopyField(),
+            ["watchdog_failed"] = JsonText.Flag(status.Guard.WatchdogProblem is not null),
+            ["logger_queue_size"] = isLogBacklogged ? logQueueLength : null,
+            ["logger_records_lost"] = isLogBacklogged && logRecordsLost > 0 ? logRecordsLost : null,
+            ["haagent"] = BuildHaAgentSection(node),
         };
-        AddServer(document, node);
-        if (status.IsPaused)
-        {
-            document["pause"] = true;
-        }
 
-        if (node.IsUnlocked)
-        {
-            document["cluster_unlocked"] = true;
-        }
-
-        if (status.IsFailsafeActive)
-        {
-            document["failsafe_mode_is_active"] = true;
-        }
-
-        document["dcs_last_seen"] = status.DcsLastSeen?.ToUnixTimeSeconds() ?? 0;
-        if (status.Settings.Tags.Json is var tags and not "{}")
-        {
-            document["tags"] = JsonNode.Parse(tags);
-        }
-
-        if (node.Reading.Directory is DataDirectory.Initialized { SystemIdentifier.Length: > 0 } directory)
-        {
-            document["database_system_identifier"] = directory.SystemIdentifier;
-        }
-
-        AddPendingRestart(document, status);
-        AddPatroniSection(document, status.Scope, status.Name.Value);
-        if (status.ScheduledRestart is { } scheduled)
-        {
-            document["scheduled_restart"] = JsonNode.Parse(scheduled.Json);
-        }
-
-        if (status.Guard.WatchdogProblem is not null)
-        {
-            document["watchdog_failed"] = true;
-        }
-
-        if (logQueueLength > MaxUnreportedLogQueueLength)
-        {
-            document["logger_queue_size"] = logQueueLength;
-            if (logRecordsLost > 0)
-            {
-                document["logger_records_lost"] = logRecordsLost;
-            }
-        }
-
-        document["haagent"] = BuildHaAgentSection(node);
-        return JsonText.SpacedBytes(document);
+        // Patroni reports the unknown timeline of a running server as null.
+        return JsonText.SpacedBytes(document.WithoutNulls(except: sql is null ? null : "timeline"));
     }
 
     private static JsonObject BuildHaAgentSection(ReportedNodeState node)
     {
         var status = node.Status;
-        var extension = new JsonObject
+        return new JsonObject
         {
             ["version"] = ProductVersion.Current,
             ["rule"] = status.RuleId,
@@ -101,74 +80,38 @@ internal static class StatusDocument
             ["process"] = ProcessToken,
             [PeerStatusParser.ClusterTimelineKey] = status.ClusterTimeline.Value,
             ["timing"] = BuildTiming(status),
-        };
-        if (status.IneligibilityReason is { } reason)
-        {
-            extension["may_not_lead"] = reason;
-        }
-
-        if (status.Problem is { } problem)
-        {
-            extension["problem"] = SecretMask.MaskCredentials(problem);
-        }
-
-        if (status.WriteFault != WriteFault.None)
-        {
-            extension[PeerStatusParser.WriteFaultKey] = status.WriteFault.ToLabel();
-        }
-
-        if (status.Decision.Reason.Id == ReasonId.FailsafePromiseActive)
-        {
-            extension[PeerStatusParser.BoundByPromiseKey] = true;
-        }
-
-        if (node.Sql is { IsWalReceiverHung: true })
-        {
-            extension[PeerStatusParser.WalReceiverHungKey] = true;
-        }
-
-        if (node.Sql?.ReplayBlocker is { } blocker)
-        {
-            extension[PeerStatusParser.ReplayBlockerKey] = blocker;
-        }
-
-        if (status.AreCommitsBlocked)
-        {
-            extension["commits_wait"] =
-                "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on";
-        }
-
-        if (node.Reading.CopiedBytes is { } copied)
-        {
-            extension["copied_bytes"] = copied.Value;
-        }
-
-        if (node.Reading.BaseBackup is var (done, total))
-        {
-            extension["base_backup"] = new JsonObject { ["done_bytes"] = done.Value, ["total_bytes"] = total.Value };
-        }
-
-        return extension;
+            ["may_not_lead"] = status.IneligibilityReason,
+            ["problem"] = status.Problem is { } problem ? SecretMask.MaskCredentials(problem) : null,
+            [PeerStatusParser.WriteFaultKey] =
+                status.WriteFault == WriteFault.None ? null : status.WriteFault.ToLabel(),
+            [PeerStatusParser.BoundByPromiseKey] = JsonText.Flag(
+                status.Decision.Reason.Id == ReasonId.FailsafePromiseActive
+            ),
+            [PeerStatusParser.WalReceiverHungKey] = JsonText.Flag(node.Sql is { IsWalReceiverHung: true }),
+            [PeerStatusParser.ReplayBlockerKey] = node.Sql?.ReplayBlocker,
+            ["commits_wait"] = status.AreCommitsBlocked
+                ? "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on"
+                : null,
+            ["copied_bytes"] = node.Reading.CopiedBytes?.Value,
+            ["base_backup"] = node.Reading.BaseBackup is var (done, total)
+                ? new JsonObject { ["done_bytes"] = done.Value, ["total_bytes"] = total.Value }
+                : null,
+        }.WithoutNulls();
     }
 
     /// <summary>Returns the configured failover profile and the values that are in force on this member.</summary>
     private static JsonObject BuildTiming(NodeStatus status)
     {
         var settings = status.Settings;
-        var timing = new JsonObject
+        return new JsonObject
         {
             [FailoverProfile.Key] = settings.Profile.Name,
             ["ttl"] = (long)settings.Ttl.TotalSeconds,
             ["loop_wait"] = (long)settings.LoopWait.TotalSeconds,
             ["retry_timeout"] = (long)settings.RetryTimeout.TotalSeconds,
             ["failsafe_mode"] = settings.Failsafe,
-        };
-        if (status.TimingObstacle is { } obstacle)
-        {
-            timing["not_in_force"] = obstacle;
-        }
-
-        return timing;
+            ["not_in_force"] = status.TimingObstacle,
+        }.WithoutNulls();
     }
 
     /// <summary>
@@ -197,8 +140,8 @@ internal static class StatusDocument
             ["role"] = WireFormat.RoleText(PostgresRole.Uninitialized),
             ["cluster_unlocked"] = true,
             ["dcs_last_seen"] = 0,
+            ["patroni"] = BuildPatroniSection(scope, name),
         };
-        AddPatroniSection(document, scope, name);
         document["haagent"] = new JsonObject
         {
             ["version"] = ProductVersion.Current,
@@ -208,54 +151,19 @@ internal static class StatusDocument
         return JsonText.SpacedBytes(document);
     }
 
-    private static void AddServer(JsonObject document, ReportedNodeState node)
-    {
-        if (node.Sql?.PostmasterStartTime is { } started)
-        {
-            document["postmaster_start_time"] = IsoTime.FormatWithSpace(started);
-        }
-
-        document["role"] = WireFormat.RoleText(node.Role);
-        if (node.Sql is not { } sql)
-        {
-            AddReplicationState(document, node);
-            return;
-        }
-
-        document["server_version"] = node.Reading.ServerVersion;
-        AddPosition(document, node, sql);
-        if (node.IsQuorumStandby || node.IsSyncStandby)
-        {
-            document[node.IsQuorumStandby ? "quorum_standby" : "sync_standby"] = true;
-        }
-
-        document["timeline"] = sql.Timeline.IsKnown ? sql.Timeline.Value : null;
-        AddReplicationState(document, node);
-        AddWalSenders(document, sql);
-    }
-
-    private static void AddReplicationState(JsonObject document, ReportedNodeState node)
-    {
-        if (WireFormat.ReplicationStateText(node.DisplayedReplicationState) is { } state)
-        {
-            document["replication_state"] = state;
-        }
-    }
-
     /// <summary>
-    /// Adds the WAL position, unless it is unknown or the HA loop withholds it from other members. The position is then
-    /// omitted rather than reported as 0, which other members would take for a real LSN (invariant S6 in
-    /// docs/invariants.md).
+    /// Returns null if the WAL position is unknown or the HA loop withholds it. Other members would take 0 for a real
+    /// LSN (invariant S6 in docs/invariants.md).
     /// </summary>
-    private static void AddPosition(JsonObject document, ReportedNodeState node, SqlReading.Answered sql)
+    private static JsonObject? BuildPosition(ReportedNodeState node)
     {
-        if (!sql.Position.IsKnown || (sql.InRecovery && node.Status.WithholdsPosition))
+        if (node.Sql is not { Position.IsKnown: true } sql || (sql.InRecovery && node.Status.WithholdsPosition))
         {
-            return;
+            return null;
         }
 
         var replayedAt = sql.ReplayedAt is { } at ? IsoTime.FormatWithSpace(at) : null;
-        document["xlog"] = !sql.InRecovery
+        var position = !sql.InRecovery
             ? new JsonObject { ["location"] = sql.Flushed.Value }
             : new JsonObject
             {
@@ -264,55 +172,23 @@ internal static class StatusDocument
                 ["replayed_timestamp"] = replayedAt,
                 ["paused"] = sql.ReplayPaused,
             };
-        if (sql.IsReplayingLocalWal)
-        {
-            document["xlog"]![PeerStatusParser.ReplayingLocalWalKey] = true;
-        }
+        position[PeerStatusParser.ReplayingLocalWalKey] = JsonText.Flag(sql.IsReplayingLocalWal);
+        return position.WithoutNulls(except: "replayed_timestamp");
     }
 
-    private static void AddWalSenders(JsonObject document, SqlReading.Answered sql)
-    {
-        if (sql.WalSenders.IsEmpty)
+    private static JsonObject BuildWalSender(WalSender sender) =>
+        new()
         {
-            return;
-        }
+            ["usename"] = sender.User,
+            ["application_name"] = sender.ApplicationName,
+            ["client_addr"] = sender.ClientAddress,
+            ["state"] = sender.StateText,
+            ["sync_state"] = sender.SyncStateText,
+            ["sync_priority"] = sender.SyncPriority,
+        };
 
-        document["replication"] = new JsonArray([
-            .. sql.WalSenders.Select(sender => new JsonObject
-            {
-                ["usename"] = sender.User,
-                ["application_name"] = sender.ApplicationName,
-                ["client_addr"] = sender.ClientAddress,
-                ["state"] = sender.StateText,
-                ["sync_state"] = sender.SyncStateText,
-                ["sync_priority"] = sender.SyncPriority,
-            }),
-        ]);
-    }
-
-    private static void AddPendingRestart(JsonObject document, NodeStatus status)
-    {
-        if (status.PendingRestart.IsDefaultOrEmpty)
-        {
-            return;
-        }
-
-        var reasons = new JsonObject();
-        foreach (var parameter in status.PendingRestart)
-        {
-            reasons[parameter.Name] = new JsonObject
-            {
-                ["old_value"] = SecretMask.MaskParameter(parameter.Name, parameter.OldValue),
-                ["new_value"] = SecretMask.MaskParameter(parameter.Name, parameter.NewValue),
-            };
-        }
-
-        document["pending_restart"] = true;
-        document["pending_restart_reason"] = reasons;
-    }
-
-    private static void AddPatroniSection(JsonObject document, string scope, string name) =>
-        document["patroni"] = new JsonObject
+    private static JsonObject BuildPatroniSection(string scope, string name) =>
+        new()
         {
             ["version"] = ProductVersion.Patroni,
             ["scope"] = scope,

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Net;

@@ -1,5 +1,5 @@
-using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
 using HaAgent.Core.State.Requests;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -15,12 +15,7 @@ namespace HaAgent.Web.Actions;
 /// Carries out the actions of the page with the same REST requests as <c>haagentctl</c>, so that they pass the same
 /// checks and also work on Patroni members.
 /// </summary>
-internal sealed class ActionRunner(
-    ClusterMonitor monitor,
-    MemberRequests requests,
-    MonitorSources sources,
-    ILogger logger
-)
+internal sealed class ActionRunner(ClusterMonitor monitor, MemberClient client, MonitorSources sources, ILogger logger)
 {
     private const int MaxMessageLength = 1000;
 
@@ -68,17 +63,8 @@ internal sealed class ActionRunner(
             aborted
         );
 
-    private async Task<SwitchoverBlockers?> FetchBlockersAsync(Member leader)
-    {
-        var answer = await requests.SendAsync(
-            HttpMethod.Post,
-            leader,
-            SwitchoverBlockers.Path,
-            content: null,
-            SwitchoverBlockers.Timeout
-        );
-        return SwitchoverBlockers.Parse(answer.Text);
-    }
+    private Task<SwitchoverBlockers?> FetchBlockersAsync(Member leader) =>
+        client.GetBlockersAsync(leader, CancellationToken.None);
 
     private async Task<ActionOutcome> CheckAndSendAsync(string action, ActionRequest request, string @operator)
     {
@@ -98,18 +84,12 @@ internal sealed class ActionRunner(
             return new(409, "The member that must receive the request is not part of the cluster. Nothing was done.");
         }
 
-        using var content = new StringContent(JsonText.Compact(body), Encoding.UTF8, "application/json");
-        content.Headers.Add(RequestOrigin.OperatorHeader, Uri.EscapeDataString(@operator));
-        if (!string.IsNullOrWhiteSpace(request.Reason))
+        var reason = string.IsNullOrWhiteSpace(request.Reason) ? null : request.Reason;
+        var message = new MemberRequest(method, endpoint, ResponseTimeout, JsonText.Compact(body))
         {
-            content.Headers.Add(RequestOrigin.ReasonHeader, Uri.EscapeDataString(request.Reason));
-        }
-
-        return Interpret(
-            action,
-            target.Name,
-            await requests.SendAsync(method, target, endpoint, content, ResponseTimeout)
-        );
+            Origin = new RequestOrigin(@operator, Address: null, reason),
+        };
+        return Interpret(action, target.Name, await client.SendAsync(target, message, CancellationToken.None));
     }
 
     private (HttpMethod Method, string Endpoint, Member? Target, JsonObject Body) Translate(
@@ -130,10 +110,10 @@ internal sealed class ActionRunner(
             _ => (HttpMethod.Patch, "config", sources.Self, new() { ["pause"] = null }),
         };
 
-    private static ActionOutcome Interpret(string action, NodeName target, MemberAnswer answer)
+    private static ActionOutcome Interpret(string action, NodeName target, MemberReply answer)
     {
         var text = PrintableText.Excerpt(PrintableText.Escape(answer.Text.Trim()), MaxMessageLength);
-        return (answer.Code, action) switch
+        return (answer.Status, action) switch
         {
             // The response to these actions is the whole configuration, with its secrets.
             (200, PageActions.Pause) => new(200, "The cluster is paused."),
@@ -144,7 +124,7 @@ internal sealed class ActionRunner(
                 502,
                 $"{target} refused the agent that serves this page ({text}). Check its ctl section, and restapi.allowlist on {target}."
             ),
-            _ => new(502, $"{target} responded with status {answer.Code}: {text}"),
+            _ => new(502, $"{target} responded with status {answer.Status}: {text}"),
         };
     }
 

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using HaAgent.Client.Requests;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
@@ -7,7 +8,7 @@ namespace HaAgent.Web.Monitoring;
 /// <summary>
 /// Observes the cluster on behalf of all browsers, so that the load on the members does not depend on their number.
 /// </summary>
-internal sealed class ClusterMonitor(MonitorSources sources, MemberRequests requests)
+internal sealed class ClusterMonitor(MonitorSources sources, MemberClient client)
 {
     /// <summary>The time between observations while a browser shows the page.</summary>
     private static readonly TimeSpan WatchedInterval = TimeSpan.FromSeconds(1);
@@ -62,7 +63,7 @@ internal sealed class ClusterMonitor(MonitorSources sources, MemberRequests requ
     /// <summary>Observes the cluster until the token is canceled.</summary>
     public async Task RunAsync(CancellationToken stoppingToken)
     {
-        var observer = new ClusterObserver(sources, requests);
+        var observer = new ClusterObserver(sources, client);
         sources.Dcs.Changed += OnDcsChanged;
         try
         {

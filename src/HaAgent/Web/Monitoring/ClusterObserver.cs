@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using HaAgent.Client.Requests;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -21,7 +22,7 @@ internal sealed record ClusterObservation(
 );
 
 /// <summary>Polls all members once, and builds an observation from their responses. Not thread-safe.</summary>
-internal sealed class ClusterObserver(MonitorSources sources, MemberRequests requests)
+internal sealed class ClusterObserver(MonitorSources sources, MemberClient client)
 {
     /// <summary>How long the page remembers the lag, and the members that have left.</summary>
     public static readonly TimeSpan HistoryLength = TimeSpan.FromMinutes(15);
@@ -54,7 +55,7 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberRequests req
             : ClusterExplainer.Explain(survey);
 
         ForgetDepartedMembers();
-        var topology = BuildTopology(survey);
+        var topology = new TopologyBuilder(survey).Build(_pollers.Values.Select(poller => poller.Member));
         var now = sources.Clock.GetUtcNow();
         RecordLag(topology, now);
         MergeJournals(now);
@@ -83,22 +84,10 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberRequests req
     {
         if (!_pollers.TryGetValue(member.Name, out var poller))
         {
-            _pollers[member.Name] = poller = new MemberPoller(member, requests, sources.Clock);
+            _pollers[member.Name] = poller = new MemberPoller(member, client, sources.Clock);
         }
 
         return poller;
-    }
-
-    private ImmutableArray<MemberSnapshot> BuildTopology(ClusterSurvey survey)
-    {
-        var isListed = _pollers.Values.ToLookup(poller =>
-            survey.Reports.Any(report => report.Name == poller.Member.Name)
-        );
-        var statuses = isListed[true].ToDictionary(poller => poller.Member.Name, poller => poller.Status);
-        return new TopologyBuilder(survey.Cluster, survey.Settings, statuses).Build(
-            members: isListed[true].Select(poller => poller.Member),
-            departed: isListed[false].Select(poller => poller.Member)
-        );
     }
 
     private void ForgetDepartedMembers()

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Client.Requests;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -9,7 +10,7 @@ namespace HaAgent.Web.Monitoring;
 
 /// <summary>Polls one member for its status and its events, and keeps the last results.</summary>
 /// <remarks>Only the loop of <see cref="ClusterMonitor"/> calls this class.</remarks>
-internal sealed class MemberPoller(Member member, MemberRequests requests, TimeProvider clock)
+internal sealed class MemberPoller(Member member, MemberClient client, TimeProvider clock)
 {
     /// <summary>The number of events that the page keeps of each member, and shows of the whole cluster.</summary>
     public const int MaxEvents = 200;
@@ -29,9 +30,6 @@ internal sealed class MemberPoller(Member member, MemberRequests requests, TimeP
 
     /// <summary>When the member was last part of the cluster.</summary>
     public Instant LastListedAt { get; private set; }
-
-    /// <summary>The status in the last report; null if the member did not respond.</summary>
-    public LiveMemberStatus? Status => _latest?.Status;
 
     /// <summary>The member's newest events. The instance is replaced only when they change.</summary>
     public EventPage Journal => _journal;
@@ -60,11 +58,8 @@ internal sealed class MemberPoller(Member member, MemberRequests requests, TimeP
 
     private async Task PollAsync(Member current)
     {
-        var answer = await requests.GetAsync(current, "why", MemberReport.Timeout);
-        var report = answer.Code is null
-            ? MemberReport.Unreachable(current.Name, answer.Text)
-            : MemberReport.Parse(current.Name, answer.Text);
-        _latest = new(report, report.Error is null ? LiveMemberStatus.Parse(answer.Text) : null, Instant.Now(clock));
+        var report = await client.GetReportAsync(current, CancellationToken.None);
+        _latest = new(report, Instant.Now(clock));
         if (report is { Error: null, IsPatroni: false })
         {
             await ReadNewEventsAsync(current);
@@ -79,7 +74,7 @@ internal sealed class MemberPoller(Member member, MemberRequests requests, TimeP
     {
         var after = _cursor is { } cursor ? string.Create(CultureInfo.InvariantCulture, $"&after={cursor}") : "";
         var endpoint = string.Create(CultureInfo.InvariantCulture, $"{EventPage.Path}?limit={MaxEvents}{after}");
-        var answer = await requests.GetAsync(current, endpoint, MemberReport.Timeout);
+        var answer = await client.GetAsync(current, endpoint, MemberReport.Timeout, CancellationToken.None);
         var page = EventPage.Parse(answer.Text);
         _cursor = page?.Cursor;
         if (page is not null && (!page.Events.IsEmpty || page.Problem != _journal.Problem))
@@ -88,5 +83,5 @@ internal sealed class MemberPoller(Member member, MemberRequests requests, TimeP
         }
     }
 
-    private sealed record PolledReport(MemberReport Report, LiveMemberStatus? Status, Instant ReceivedAt);
+    private sealed record PolledReport(MemberReport Report, Instant ReceivedAt);
 }

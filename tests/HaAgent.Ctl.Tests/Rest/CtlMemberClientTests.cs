@@ -1,3 +1,4 @@
+using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Tests.Doubles;
@@ -6,7 +7,7 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Tests.Rest;
 
-public class MemberApiTests
+public class CtlMemberClientTests
 {
     [Theory]
     [InlineData(
@@ -31,16 +32,19 @@ public class MemberApiTests
         using var unresponsive = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         unresponsive.Start();
         var member = new Member { Name = new NodeName("n0"), ApiUrl = $"http://{unresponsive.LocalEndpoint}/patroni" };
-        using var api = new MemberApi(new CtlOptions(), TimeProvider.System);
+        using var api = new CtlMemberClient(
+            new CtlOptions(),
+            TimeProvider.System,
+            TestContext.Current.CancellationToken
+        );
         var response = await api.SendAsync(
             HttpMethod.Post,
             member,
             "switchover",
             body: null,
-            TimeSpan.FromMilliseconds(300),
-            TestContext.Current.CancellationToken
+            TimeSpan.FromMilliseconds(300)
         );
-        Assert.IsType<MemberApiResult.NoResponse>(response);
+        Assert.Equal((MemberFailure.Timeout, false), (response.Failure, response.IsUnsent));
     }
 
     [Theory]
@@ -48,15 +52,17 @@ public class MemberApiTests
     [InlineData("localhost:8008", "n0 has published an api_url that is not a URL: localhost:8008")]
     public async Task ReportsUnreachable_WhenApiUrlIsMissingOrInvalid(string? url, string reason)
     {
-        using var api = new MemberApi(new CtlOptions(), TimeProvider.System);
+        using var api = new CtlMemberClient(
+            new CtlOptions(),
+            TimeProvider.System,
+            TestContext.Current.CancellationToken
+        );
         var response = await api.SendAsync(
             HttpMethod.Get,
             new Member { Name = new NodeName("n0"), ApiUrl = url },
             "patroni",
-            body: null,
-            MemberApi.DefaultTimeout,
-            TestContext.Current.CancellationToken
+            body: null
         );
-        Assert.Equal(new MemberApiResult.Unreachable(reason), response);
+        Assert.Equal(new MemberReply(Status: null, reason, MemberFailure.UnusableUrl, IsUnsent: true), response);
     }
 }

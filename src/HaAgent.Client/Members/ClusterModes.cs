@@ -1,12 +1,13 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 
-namespace HaAgent.Rest.Status;
+namespace HaAgent.Client.Members;
 
-/// <summary>The cluster-wide modes from the dynamic configuration that affect REST responses.</summary>
-internal sealed record ClusterModes(
+/// <summary>The cluster-wide modes from the dynamic configuration that affect health checks and listings.</summary>
+public sealed record ClusterModes(
     bool IsSynchronous,
     bool IsQuorum,
     bool IsStandbyCluster,
@@ -49,6 +50,12 @@ internal sealed record ClusterModes(
             );
         }
 
+        return Read(root, effectiveSettings);
+    }
+
+    /// <summary>Reads the modes from a dynamic configuration that has no invalid values.</summary>
+    public static ClusterModes Read(JsonObject root, HaSettings? effectiveSettings = null)
+    {
         var isStandbyCluster = StandbyCluster.FindSection(root) is not null;
         var mode = SyncSettings.ReadMode(root["synchronous_mode"]);
         return new ClusterModes(

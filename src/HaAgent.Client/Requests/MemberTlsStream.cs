@@ -3,7 +3,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Model.Formats;
 
-namespace HaAgent.Rest.Tls;
+namespace HaAgent.Client.Requests;
 
 /// <summary>
 /// A TLS connection to another member. Throws <see cref="PeerTlsException"/> for TLS failures, so that callers can
@@ -63,7 +63,11 @@ internal sealed class MemberTlsStream : SslStream
         {
             var isAccepted = options.RemoteCertificateValidationCallback?.Invoke(sender, certificate, chain, errors)
                 ?? errors == SslPolicyErrors.None;
-            rejection = isAccepted ? null : $"{PeerTlsException.DescribeRejection(certificate, chain)}. {Remedy}";
+            var cause =
+                errors == SslPolicyErrors.RemoteCertificateNameMismatch
+                    ? "the certificate does not match the host name in api_url"
+                    : $"{PeerTlsException.DescribeRejection(certificate, chain)}. {Remedy}";
+            rejection = isAccepted ? null : cause;
             return isAccepted;
         }
     }

@@ -1,11 +1,11 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 
-namespace HaAgent.Ctl.Members;
+namespace HaAgent.Client.Members;
 
 /// <summary>The address of a member's PostgreSQL server, taken from its <c>conn_url</c>.</summary>
 /// <param name="Host">A host name or an IP address. An IPv6 address has no brackets.</param>
-internal sealed record MemberAddress(string Host, int Port)
+public sealed record MemberAddress(string Host, int Port)
 {
     private const int DefaultPort = 5432;
 

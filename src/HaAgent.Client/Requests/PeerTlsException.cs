@@ -1,9 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace HaAgent.Rest.Tls;
+namespace HaAgent.Client.Requests;
 
 /// <summary>Another member is reachable, but the TLS connection to it failed. The message gives the reason.</summary>
-internal sealed class PeerTlsException(string message, Exception inner) : IOException(message, inner)
+public sealed class PeerTlsException(string message, Exception inner) : IOException(message, inner)
 {
     /// <summary>
     /// Returns the first <see cref="PeerTlsException"/> among an exception and its inner exceptions; null if there is
