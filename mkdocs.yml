@@ -91,9 +91,12 @@ nav:
       - REST API: rest-api.md
       - Logging: logs.md
       - Decision rules: decisions.md
-      - Safety guarantees: safety.md
       - Glossary: glossary.md
       - Changelog: CHANGELOG.md
+  - Safety:
+      - Guarantees and limitations: safety.md
+      - Argument: safety-argument.md
+      - Measurements: measurements.md
   - Develop:
       - Contributing: CONTRIBUTING.md
       - Architecture: architecture.md

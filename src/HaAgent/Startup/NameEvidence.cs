@@ -11,7 +11,8 @@ internal enum NameOwner
 }
 
 /// <summary>
-/// What a starting agent knows about the DCS keys with its name. See "Two agents with one name" in docs/safety.md.
+/// What a starting agent knows about the DCS keys with its name. See "Duplicate member names" in
+/// docs/safety-argument.md.
 /// </summary>
 internal sealed record NameEvidence
 {
