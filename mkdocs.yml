@@ -73,7 +73,7 @@ nav:
       - Replication slots: replication-slots.md
       - Standby clusters: standby-clusters.md
       - Backups: backup.md
-      - Restore the DCS or a node: restore.md
+      - Restores: restore.md
       - DCS outages: etcd-outages.md
   - Configure:
       - Configuration files: configuration-files.md
