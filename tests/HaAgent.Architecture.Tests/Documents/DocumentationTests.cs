@@ -6,6 +6,8 @@ namespace HaAgent.Architecture.Tests.Documents;
 
 public partial class DocumentationTests
 {
+    private const int MaxAdrWords = 250;
+
     private static readonly string[] AdrSections = ["Status", "Context", "Decision", "Consequences"];
 
     [Fact]
@@ -75,6 +77,18 @@ public partial class DocumentationTests
     }
 
     [Fact]
+    public void AdrsAreShort()
+    {
+        var tooLong =
+            from file in Repository.Files("docs/adr", "*.md")
+            let words = CountAdrWords(file)
+            where words > MaxAdrWords
+            select $"{Repository.Relative(file)}: {words} words";
+
+        Findings.AssertNone(tooLong, $"An ADR has at most {MaxAdrWords} words. Move the details to the manual.");
+    }
+
+    [Fact]
     public void EachInvariantNamesExistingTests()
     {
         var text = ReadPage("invariants.md");
@@ -109,6 +123,16 @@ public partial class DocumentationTests
     }
 
     private static string ReadPage(string name) => File.ReadAllText(Path.Join(Repository.Root, "docs", name));
+
+    private static int CountAdrWords(string file)
+    {
+        // The tables of this record must list every package, so they do not count.
+        var listsPackages = Path.GetFileName(file) == "0006-packages.md";
+        return File.ReadLines(file)
+            .Where(line => !(listsPackages && line.StartsWith('|')))
+            .SelectMany(line => line.Split(' '))
+            .Count(word => word.Any(char.IsLetterOrDigit));
+    }
 
     private static IEnumerable<string> QualifiedMethodNames(SourceFile file) =>
         from type in file.Find<ClassDeclarationSyntax>()
