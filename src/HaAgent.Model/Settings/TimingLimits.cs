@@ -27,9 +27,9 @@ public static class TimingLimits
     public static readonly Timing PatroniMinimums = FromSeconds(20, 1, 3);
 
     /// <summary>
-    /// HaAgent's minimums: the lowest values for which the proof in docs/safety.md holds. They account for two limits:
-    /// by default etcd grants no lease shorter than 1.5 seconds, and each request to a DCS endpoint needs a timeout of
-    /// at least one second.
+    /// HaAgent's minimums: the lowest values for which the proof in docs/safety-argument.md holds. They account for two
+    /// limits: by default etcd grants no lease shorter than 1.5 seconds, and each request to a DCS endpoint needs a
+    /// timeout of at least one second.
     /// </summary>
     public static readonly Timing Minimums = FromSeconds(5, 1, 1);
 

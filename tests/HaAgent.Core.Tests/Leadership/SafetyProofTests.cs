@@ -5,8 +5,8 @@ using HaAgent.Runtime.Fencing;
 namespace HaAgent.Core.Tests.Leadership;
 
 /// <summary>
-/// Tests the check of the timing conditions in docs/safety-argument.md, using sample constants. The project
-/// HaAgent.Tests runs the check with the real constants.
+/// Tests the check of the timing conditions in docs/safety.md, using sample constants. The project HaAgent.Tests runs
+/// the check with the real constants.
 /// </summary>
 public class SafetyProofTests
 {

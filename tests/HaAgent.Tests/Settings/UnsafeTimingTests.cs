@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Settings;
 
 /// <summary>
-/// The agent checks the safety proof in docs/safety-argument.md at startup and whenever <c>ttl</c>, <c>loop_wait</c> or
+/// The agent checks the safety proof in docs/safety.md at startup and whenever <c>ttl</c>, <c>loop_wait</c> or
 /// <c>retry_timeout</c> changes.
 /// </summary>
 public sealed class UnsafeTimingTests : IDisposable
