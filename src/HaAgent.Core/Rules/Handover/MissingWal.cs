@@ -186,7 +186,7 @@ internal static class MissingWal
     }
 }
 
-/// <summary>A candidate, its response to the last poll, and its <see cref="HaAgent.Model.Cluster.Member.WalKey"/>.</summary>
+/// <summary>A candidate, its response to the last poll, and its <see cref="Member.WalKey"/>.</summary>
 internal sealed record PolledStandby(PeerAddress Address, PeerResponse.Answered Status, string? WalKey)
 {
     public NodeName Name => Address.Name;

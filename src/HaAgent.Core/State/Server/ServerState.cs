@@ -124,7 +124,7 @@ public sealed record ServerState
     public Instant? UpstreamChangedAt { get; private init; }
 
     /// <summary>
-    /// The value of <see cref="HaAgent.Model.Settings.HaSettings.ReloadCount"/> when the running server was last started or reloaded.
+    /// The value of <see cref="HaSettings.ReloadCount"/> when the running server was last started or reloaded.
     /// Null if the agent found the server already running and has not reloaded it yet.
     /// </summary>
     public long? AppliedReloadCount { get; private init; }
