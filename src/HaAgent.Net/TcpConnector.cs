@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Net;
 
@@ -29,8 +30,7 @@ public sealed record TcpConnector(TimeSpan Timeout)
         for (var i = 0; i < addresses.Length; i++)
         {
             var isFinal = i == addresses.Length - 1 && lookup.Error == SocketError.Success;
-            using var share = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            share.CancelAfter(Timeout / addresses.Length);
+            using var share = new TimeoutScope(Timeout / addresses.Length, TimeProvider.System, cancellationToken);
             try
             {
                 var token = isFinal ? cancellationToken : share.Token;

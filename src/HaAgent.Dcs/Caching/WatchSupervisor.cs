@@ -1,51 +1,69 @@
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Values;
+using Microsoft.Extensions.Logging;
+using Polly;
+using Polly.Retry;
 
 namespace HaAgent.Dcs.Caching;
 
-/// <summary>Restarts a watch that has thrown an exception, so that a bug in the watch does not end the agent.</summary>
+/// <summary>Starts the watch of a backend again whenever it ends, even after an exception.</summary>
 /// <remarks>
 /// A watch starts by reading all keys, which repairs the cache. If that read keeps failing too, the cache becomes too
 /// old to use, as in an outage of the DCS.
 /// </remarks>
-internal static class WatchSupervisor
+/// <param name="firstDelay">The delay after a watch that has run for a while.</param>
+internal sealed partial class WatchSupervisor(DcsConnection connection, TimeSpan firstDelay)
 {
-    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
+    public static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(0.1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Runs a watch until it is canceled. The returned task then completes without an exception.</summary>
-    /// <param name="logFailure">Called for the first exception, and then at most once per minute.</param>
-    public static async Task RunAsync(
-        Func<CancellationToken, Task> watch,
-        Action<Exception> logFailure,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
+    private readonly RetryBackoff _backoff = new(MinBackoff, MaxBackoff) { Delay = MinBackoff };
+    private Instant _startedAt;
+    private Instant _nextLogAt;
+
+    /// <summary>Runs until it is canceled, and then throws <see cref="OperationCanceledException"/>.</summary>
+    public async Task RunAsync(Func<CancellationToken, Task> watch, CancellationToken cancellationToken)
     {
-        var backoff = TimeSpan.Zero;
-        var nextLogAt = Instant.Now(clock);
-        while (!cancellationToken.IsCancellationRequested)
+        var retry = new RetryStrategyOptions
         {
-            try
-            {
-                await Task.Delay(backoff, clock, cancellationToken);
-                await watch(cancellationToken);
-            }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-            {
-                return;
-            }
-#pragma warning disable CA1031 // The exception is logged.
-            catch (Exception e)
-#pragma warning restore CA1031
-            {
-                backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
-                if (Instant.Now(clock) >= nextLogAt)
-                {
-                    (backoff, nextLogAt) = (InitialBackoff, Instant.Now(clock) + LogInterval);
-                    logFailure(e);
-                }
-            }
+            MaxRetryAttempts = int.MaxValue,
+            ShouldHandle = _ => new(!cancellationToken.IsCancellationRequested),
+            DelayGenerator = ended => new(PlanRestart(ended.Outcome.Exception)),
+        };
+        var pipeline = new ResiliencePipelineBuilder { TimeProvider = connection.Clock }
+            .AddRetry(retry)
+            .Build();
+
+        // The simulator is deterministic only if all code stays on its synchronization context.
+        var context = ResilienceContextPool.Shared.Get(continueOnCapturedContext: true, cancellationToken);
+        await pipeline.ExecuteAsync(WatchAsync, context);
+
+        async ValueTask WatchAsync(ResilienceContext attempt)
+        {
+            _startedAt = connection.Now;
+            await watch(attempt.CancellationToken);
+            connection.Freshness.RaiseIfChanged();
         }
     }
+
+    private TimeSpan PlanRestart(Exception? error)
+    {
+        if (error is not null && connection.Now >= _nextLogAt)
+        {
+            _nextLogAt = connection.Now + LogInterval;
+            LogCrash(connection.Log, error);
+        }
+
+        // Back off only between short watches, which could flood the DCS.
+        _backoff.Delay = connection.Now - _startedAt > MaxBackoff ? firstDelay : _backoff.Delay;
+        return _backoff.Take();
+    }
+
+    [LoggerMessage(
+        EventId = 3103,
+        Level = LogLevel.Error,
+        Message = "The watch on the keys in the DCS failed because of an internal error; restarting it"
+    )]
+    private static partial void LogCrash(ILogger log, Exception exception);
 }

@@ -6,6 +6,7 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Services;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -18,40 +19,35 @@ namespace HaAgent.Dcs.Consul;
 /// Blocking queries keep the cache current.
 /// </summary>
 /// <remarks>See docs/adr/0049-consul-backend.md.</remarks>
-internal sealed class ConsulDcs : IAgentDcs
+internal sealed class ConsulDcs : CachingDcs, IAgentDcs
 {
     private readonly ConsulConnection _connection;
     private readonly ConsulKeyStore _keys;
     private readonly ConsulWatch _watch;
     private readonly ConsulSession _session;
     private readonly ConsulSessionObserver _otherSessions;
-    private readonly MemberNameOwnership _ownership;
     private readonly ConsulLeaderLock _leaderLock;
 
-    private ConsulDcs(ConsulConnection connection)
+    private ConsulDcs(ConsulConnection connection, ConsulKeyStore keys)
+        : base(connection, keys.Cache.Keys)
     {
         _connection = connection;
-        _keys = new ConsulKeyStore(connection);
+        _keys = keys;
         _watch = new ConsulWatch(connection, _keys);
         _session = new ConsulSession(connection);
         _otherSessions = new ConsulSessionObserver(connection, _keys.Cache);
-        _ownership = new MemberNameOwnership(_keys.Cache.Keys);
-        _leaderLock = new ConsulLeaderLock(connection, _keys, _session, _ownership);
-        _keys.Cache.Keys.Changed += change => Changed?.Invoke(change);
-        _watch.Changed += change => Changed?.Invoke(change);
-    }
+        _leaderLock = new ConsulLeaderLock(connection, _keys, _session, Ownership);
 
-    public event Action<DcsChange>? Changed;
+        // A blocking query on a frozen Consul agent fails only after its whole wait, so check earlier if in doubt.
+        connection.Failed += _watch.Interrupt;
+        StartWatch(_watch.RunAsync, firstDelay: TimeSpan.Zero);
+    }
 
     public event Action<LeaseId>? WritingMemberKey;
 
     public string Name => ConsulBackend.ProductName;
 
-    public DcsReading Latest => _watch.Latest;
-
     public LeaseTerms LeaseTerms => _session.Terms;
-
-    public IReadOnlyList<string> Notices => _connection.Notices.All;
 
     public string LastFailure => _connection.LastError is { } error ? $"{_connection.Address}: {error}" : "";
 
@@ -60,33 +56,23 @@ internal sealed class ConsulDcs : IAgentDcs
             ? new ConfigurationException($"{ConsulOptions.SectionName}: {error}.")
             : null;
 
-    public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
-
     public IJoinCheck? JoinCheck => null;
 
-    public bool IsNameUnverified
-    {
-        get => _ownership.IsNameUnverified;
-        set => _ownership.IsNameUnverified = value;
-    }
+    protected override DcsFailure WatchFailure => _connection.LastError?.Failure ?? DcsFailure.TimedOut;
 
     /// <inheritdoc cref="IDcsBackend.Start"/>
     public static ConsulDcs Start(ConsulOptions options, CacheTiming timing, TimeProvider clock, ILogger log)
     {
-        var dcs = new ConsulDcs(new ConsulConnection(options, timing, clock, log));
-        dcs._watch.Start();
-        return dcs;
+        var connection = new ConsulConnection(options, timing, clock, log);
+        return new ConsulDcs(connection, new ConsulKeyStore(connection));
     }
-
-    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _watch.ReadAsync(deadline, cancellationToken);
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _keys.ReadAsync(new(deadline, cancellationToken));
 
     public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var call = new ConsulCall(_connection.Now + timeout, cancellationToken);
+        var call = new DcsCall(_connection.Now + timeout, cancellationToken);
         var result = await _connection.RetryAsync<bool>(
             async () => await ProbeAccessAsync(_connection.Client.Options, call) is { } error ? error : true,
             call
@@ -99,13 +85,11 @@ internal sealed class ConsulDcs : IAgentDcs
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken)
     {
-        var call = new ConsulCall(_connection.Now + _connection.RequestTimeout, cancellationToken);
+        var call = new DcsCall(_connection.Now + _connection.RequestTimeout, cancellationToken);
         return reloaded is ConsulBackend backend
             ? _connection.ReloadAsync(backend.Options, ProbeAccessAsync, call)
             : Task.CompletedTask;
     }
-
-    public void InheritLeases(IEnumerable<LeaseId> leases) => _ownership.InheritLeases(leases);
 
     public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
         _otherSessions.IsBeingRenewedAsync(lease, new(deadline, cancellationToken));
@@ -133,7 +117,7 @@ internal sealed class ConsulDcs : IAgentDcs
             return WriteOutcome.Unknown;
         }
 
-        var call = new ConsulCall(deadline, cancellationToken);
+        var call = new DcsCall(deadline, cancellationToken);
         var name = DcsKeys.GetMemberKeyName(_connection.Client.Options.Self);
         using var ownWrite = _keys.Cache.Keys.BeginOwnWrite(name, json);
         return ConsulKeyStore.ToOutcome(await _connection.RetryAsync(() => WriteMemberAsync(name, json, call), call));
@@ -142,7 +126,7 @@ internal sealed class ConsulDcs : IAgentDcs
     public async Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken)
     {
         _leaderLock.AbandonSessionIfKeyWasEdited();
-        var call = new ConsulCall(deadline, cancellationToken);
+        var call = new DcsCall(deadline, cancellationToken);
         var result = await _connection.RetryAsync<bool>(
             async () =>
             {
@@ -194,20 +178,21 @@ internal sealed class ConsulDcs : IAgentDcs
             .Begin()
             .ExpectSession(DcsKeys.Leader, held.Lease)
             .Expect(DcsKeys.Leader, new DcsVersion(held.ModRevision));
-        var call = new ConsulCall(deadline, cancellationToken);
+        var call = new DcsCall(deadline, cancellationToken);
         return await _keys.WriteAsync(DcsKeys.GetName(record), value, expected, call, whileHeld);
     }
 
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
-        _watch.ChangeTiming(new CacheTiming(ttl, loopWait, retryTimeout));
-
-    public async ValueTask DisposeAsync()
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
     {
-        await _watch.DisposeAsync();
-        _connection.Dispose();
+        var timing = new CacheTiming(ttl, loopWait, retryTimeout);
+        if (timing != _connection.Timing)
+        {
+            _connection.Freshness.Timing = timing;
+            _watch.Interrupt();
+        }
     }
 
-    private async Task<ConsulResult<WriteOutcome>> WriteMemberAsync(string name, string json, ConsulCall call)
+    private async Task<ConsulResult<WriteOutcome>> WriteMemberAsync(string name, string json, DcsCall call)
     {
         var current = await _session.EnsureAsync(call);
         if (current.HasFailed)
@@ -242,7 +227,7 @@ internal sealed class ConsulDcs : IAgentDcs
 
     /// <summary>Checks that a token may write the keys and use sessions. Changes nothing.</summary>
     /// <remarks>A process that is no member, such as <c>--follow-leader</c>, needs only read access.</remarks>
-    private async Task<ConsulError?> ProbeAccessAsync(ConsulOptions options, ConsulCall call)
+    private async Task<ConsulError?> ProbeAccessAsync(ConsulOptions options, DcsCall call)
     {
         Task<ConsulReply> SendAsync(ConsulRequest request) =>
             _connection.Client.SendAsync(request, options, call.Deadline - _connection.Now, call.Cancellation);
@@ -258,6 +243,6 @@ internal sealed class ConsulDcs : IAgentDcs
         }
 
         var reply = await SendAsync(ConsulSession.CreateProbe(options));
-        return ConsulSession.FindMinimumTtl(reply) is null ? reply.Error : null;
+        return ConsulError.FindMinimumTtl(reply) is null ? reply.Error : null;
     }
 }

@@ -5,6 +5,7 @@ using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,13 +17,11 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
 {
     private readonly ConsulConnection _connection;
     private readonly ConsulKeyStore _keys;
-    private readonly TimeProvider _clock;
 
     public ConsulOperatorDcs(ConsulOptions options, TimeProvider clock)
     {
         _connection = new ConsulConnection(options, CacheTiming.Default, clock, NullLogger.Instance);
         _keys = new ConsulKeyStore(_connection);
-        _clock = clock;
     }
 
     public string Name => ConsulBackend.ProductName;
@@ -43,11 +42,11 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
     ) => _keys.WriteAsync(DcsKeys.GetName(record), value, expected, new(deadline, cancellationToken));
 
     public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) =>
-        new ConsulSurveyor(_connection.Client, _clock, cancellationToken).RunAsync();
+        new ConsulSurveyor(_connection.Client, _connection.Clock, cancellationToken).RunAsync();
 
     public async Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken)
     {
-        var call = new ConsulCall(deadline, cancellationToken);
+        var call = new DcsCall(deadline, cancellationToken);
         var commit = await _connection.RetryAsync(() => _keys.CommitAsync(_keys.Begin().DeleteAll(), call), call);
         return commit switch
         {

@@ -34,10 +34,11 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
         CancellationToken cancellationToken
     )
     {
-        using var client = new EtcdClient(options, CacheTiming.Default, clock, new Random(), NullLogger.Instance);
-        return await client.ListNamespaceAsync(deadline, cancellationToken) is { } paths
+        using var connection = new EtcdConnection(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
+        var client = new EtcdClient(options, connection);
+        return await client.ListNamespaceAsync(new(deadline, cancellationToken)) is { } paths
             ? NamespaceParser.Parse(paths)
-            : new NamespaceListing([], client.LastFailure);
+            : new NamespaceListing([], connection.LastFailure);
     }
 
     public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>

@@ -9,7 +9,9 @@ using HaAgent.Dcs.Etcd.Locking;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Etcd.V2;
+using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -22,7 +24,7 @@ namespace HaAgent.Dcs.Etcd;
 /// watch keeps the cache current.
 /// </summary>
 /// <remarks>See docs/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
-public sealed class EtcdDcs : IAgentDcs
+internal sealed class EtcdDcs : CachingDcs, IAgentDcs
 {
     private readonly EtcdOptions _options;
     private readonly EtcdClient _client;
@@ -30,38 +32,30 @@ public sealed class EtcdDcs : IAgentDcs
     private readonly EtcdLease _lease;
     private readonly EtcdLeaderLock _leaderLock;
     private readonly EtcdWatch _watch;
-    private readonly KeyCache _cache;
-    private readonly KeyCacheRefresher _refresher;
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
-    private readonly TimeProvider _clock;
     private readonly RenewalDetector _renewals = new();
 
-    private EtcdDcs(EtcdOptions options, EtcdConnection connection, TimeProvider clock, ILogger log)
+    /// <summary>Starts the watch on a connection, which this instance then owns.</summary>
+    public EtcdDcs(EtcdOptions options, EtcdConnection connection)
+        : base(connection, new KeyCache(options.Self))
     {
         _options = options;
         _keys = options.Keys;
         _self = options.Self;
-        _clock = clock;
         _connection = connection;
         _client = new EtcdClient(options, connection);
-        _cache = new KeyCache(_self);
-        _lease = new EtcdLease(_connection, log);
-        _refresher = new KeyCacheRefresher(_connection, _cache, _keys);
-        _leaderLock = new EtcdLeaderLock(_client, _lease, _refresher, options, log);
-        _watch = new EtcdWatch(_client, _refresher, clock, log);
+        _lease = new EtcdLease(connection);
+        var refresher = new KeyCacheRefresher(connection, Cache, _keys);
+        _leaderLock = new EtcdLeaderLock(connection, _client, _lease, refresher, options, Ownership);
+        _watch = new EtcdWatch(connection, refresher);
 
         // In Patroni, a section with this name selects the v2 API.
-        JoinCheck = options.SectionName == "etcd" ? new EtcdV2Check(this, options, log) : null;
-        _cache.Changed += change => Changed?.Invoke(change);
-        _watch.Changed += change => Changed?.Invoke(change);
+        JoinCheck = options.SectionName == "etcd" ? new EtcdV2Check(this, options, connection.Log) : null;
+        StartWatch(_watch.RunAsync, WatchSupervisor.MinBackoff);
     }
 
-    public event Action<DcsChange>? Changed;
-
     public event Action<LeaseId>? WritingMemberKey;
-
-    public DcsReading Latest => _watch.Latest;
 
     public string Name => EtcdBackend.ProductName;
 
@@ -69,20 +63,11 @@ public sealed class EtcdDcs : IAgentDcs
 
     public IJoinCheck? JoinCheck { get; }
 
-    public IReadOnlyList<string> Notices => _client.Notices;
-
-    public string LastFailure => _client.LastFailure;
+    public string LastFailure => _connection.LastFailure;
 
     public ConfigurationException? LoginError => _connection.Login.Error;
 
-    /// <inheritdoc/>
-    public bool IsNameUnverified
-    {
-        get => _leaderLock.Ownership.IsNameUnverified;
-        set => _leaderLock.Ownership.IsNameUnverified = value;
-    }
-
-    public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
+    protected override DcsFailure WatchFailure => _watch.LastFailure;
 
     /// <summary>
     /// Creates the DCS and starts the watch. <see cref="Latest"/> is unavailable until etcd first responds.
@@ -94,30 +79,18 @@ public sealed class EtcdDcs : IAgentDcs
         TimeProvider clock,
         Random random,
         ILogger log
-    ) => Start(options, new EtcdConnection(options, timing, clock, random, log), clock, log);
-
-    internal static EtcdDcs Start(EtcdOptions options, EtcdConnection connection, TimeProvider clock, ILogger log)
-    {
-        var dcs = new EtcdDcs(options, connection, clock, log);
-        dcs._watch.Start();
-        return dcs;
-    }
-
-    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
-        CacheWaiter.WaitAsync(() => _watch.NextRefresh, () => _watch.Latest, deadline, _clock, cancellationToken);
+    ) => new(options, new EtcdConnection(options, timing, clock, random, log));
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _client.ReadAsync(deadline, cancellationToken);
+        _client.ReadAsync(new(deadline, cancellationToken));
 
     public async Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var probe = EtcdRequests.ProbePermissions(_keys, _self);
-        var reply = await _connection.RunAsync(
-            EtcdChannelKind.Bulk,
-            EtcdRetryMode.UntilDeadline,
-            attempt => _connection.CallAsync(EtcdChannelKind.Bulk, EtcdMethods.Txn, probe, attempt, cancellationToken),
-            _connection.Now + timeout,
-            cancellationToken
+        var reply = await _connection.SendAsync(
+            EtcdMethods.Txn,
+            probe,
+            new(_connection.Now + timeout, cancellationToken)
         );
         return reply.IsOk
             ? null
@@ -139,16 +112,9 @@ public sealed class EtcdDcs : IAgentDcs
             attempt =>
             {
                 queriedEndpoint = attempt.Endpoint;
-                return _connection.CallAsync(
-                    EtcdChannelKind.Bulk,
-                    EtcdMethods.MemberList,
-                    new MemberListRequest(),
-                    attempt,
-                    cancellationToken
-                );
+                return _connection.CallAsync(EtcdMethods.MemberList, new MemberListRequest(), attempt);
             },
-            _connection.Now + timeout,
-            cancellationToken
+            new(_connection.Now + timeout, cancellationToken)
         );
         if (reply.Message is not { } list)
         {
@@ -159,7 +125,7 @@ public sealed class EtcdDcs : IAgentDcs
             _options,
             V2KeyCheck.GetMemberAddresses(list, queriedEndpoint.Address, isProxy: !_connection.DiscoversMembers),
             timeout,
-            _clock,
+            _connection.Clock,
             cancellationToken
         );
 
@@ -175,31 +141,16 @@ public sealed class EtcdDcs : IAgentDcs
             return result;
         }
 
-        var fallback = await V2KeyCheck.QueryAsync(_options, configured, timeout, _clock, cancellationToken);
+        var fallback = await V2KeyCheck.QueryAsync(_options, configured, timeout, _connection.Clock, cancellationToken);
         return fallback is V2KeysResult.Unknown ? result : fallback;
     }
-
-    public void InheritLeases(IEnumerable<LeaseId> leases) => _leaderLock.Ownership.InheritLeases(leases);
 
     /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
     public async Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken)
     {
         var request = new LeaseTimeToLiveRequest { ID = lease.ToNumber() };
         var requestedAt = _connection.Now;
-        var reply = await _connection.RunAsync(
-            EtcdChannelKind.Bulk,
-            EtcdRetryMode.UntilDeadline,
-            attempt =>
-                _connection.CallAsync(
-                    EtcdChannelKind.Bulk,
-                    EtcdMethods.LeaseTimeToLive,
-                    request,
-                    attempt,
-                    cancellationToken
-                ),
-            deadline,
-            cancellationToken
-        );
+        var reply = await _connection.SendAsync(EtcdMethods.LeaseTimeToLive, request, new(deadline, cancellationToken));
         return reply.Message is { } response
             && _renewals.ShowsRenewal(
                 request.ID,
@@ -210,24 +161,24 @@ public sealed class EtcdDcs : IAgentDcs
     }
 
     public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.AcquireAsync(deadline, cancellationToken);
+        _leaderLock.AcquireAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ForceAcquireAsync(deadline, cancellationToken);
+        _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.RenewAsync(mayCreate, deadline, cancellationToken);
+        _leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken));
 
     public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReclaimAsync(expected, deadline, cancellationToken);
+        _leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken));
 
     public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReleaseAsync(deadline, cancellationToken);
+        _leaderLock.ReleaseAsync(new(deadline, cancellationToken));
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
     {
         var name = DcsKeys.GetMemberKeyName(_self);
-        var lease = await EnsureLeaseAsync(deadline, cancellationToken);
+        var lease = await EnsureLeaseAsync(new(deadline, cancellationToken));
 
         // While the check for a duplicate member name is incomplete, the member key may belong to another agent with
         // the same name. Overwriting the key would erase that agent's connection and REST API URLs.
@@ -236,21 +187,20 @@ public sealed class EtcdDcs : IAgentDcs
             return WriteOutcome.Unknown;
         }
 
-        if (_cache.Find(name) is { } stored && stored.Value == json && stored.Lease == lease.LeaseId)
+        if (Cache.Find(name) is { } stored && stored.Value == json && stored.Lease == lease.LeaseId)
         {
             return WriteOutcome.Written;
         }
 
         WritingMemberKey?.Invoke(lease.LeaseId);
-        using var ownWrite = _cache.BeginOwnWrite(name, json);
+        using var ownWrite = Cache.BeginOwnWrite(name, json);
         var write = await _client.TransactAsync(
             EtcdChannelKind.Bulk,
             _keys.GetMemberPath(_self),
-            EtcdRequests.Set(_keys.GetMemberPath(_self), json, lease.Id),
+            EtcdRequests.Write(_keys.GetMemberPath(_self), json, lease: lease.Id),
             EtcdRetryMode.Once,
             key => key?.Value == json && key.Lease == lease.LeaseId,
-            deadline,
-            cancellationToken
+            new(deadline, cancellationToken)
         );
         if (write.Outcome == WriteOutcome.Conflict)
         {
@@ -264,18 +214,7 @@ public sealed class EtcdDcs : IAgentDcs
 
     public async Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken)
     {
-        var reply = await _connection.RunAsync(
-            EtcdChannelKind.Lease,
-            EtcdRetryMode.UntilDeadline,
-            attempt => _lease.RenewOrGrantAsync(attempt, cancellationToken),
-            deadline,
-            cancellationToken
-        );
-        if (!reply.IsOk)
-        {
-            _client.RecordFailure(reply.Status);
-        }
-
+        var reply = await RenewLeaseAsync(EtcdRetryMode.UntilDeadline, new(deadline, cancellationToken));
         return reply.IsOk ? WriteOutcome.Written : WriteOutcome.Unknown;
     }
 
@@ -287,66 +226,46 @@ public sealed class EtcdDcs : IAgentDcs
     )
     {
         var name = DcsKeys.GetName(record);
-        using var ownWrite = _cache.BeginOwnWrite(name, value);
+        using var ownWrite = Cache.BeginOwnWrite(name, value);
         var isBootstrapClaim = record == DcsRecord.Initialize && value.Length == 0;
         var creating =
             isBootstrapClaim && FindOwnMemberKey() is { } member
-                ? _client.ClaimBootstrapAsync(_self, member, deadline, cancellationToken)
-                : _client.CreateKeyAsync(record, value, deadline, cancellationToken);
+                ? _client.ClaimBootstrapAsync(member, new(deadline, cancellationToken))
+                : _client.CreateKeyAsync(record, value, new(deadline, cancellationToken));
         return UpdateCache(name, await creating);
     }
 
-    public async Task<WriteOutcome> WriteAsync(
+    public Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
         DcsVersion? expected,
         Instant deadline,
         CancellationToken cancellationToken
-    )
-    {
-        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value);
-        return UpdateCache(
-            DcsKeys.GetName(record),
-            await _client.WriteKeyAsync(record, value, expected, deadline, cancellationToken)
-        );
-    }
+    ) => WriteKeyAsync(record, value, expected, new(deadline, cancellationToken));
 
-    public async Task<WriteOutcome> DeleteAsync(
+    public Task<WriteOutcome> DeleteAsync(
         DcsRecord record,
         DcsVersion? expected,
         Instant deadline,
         CancellationToken cancellationToken
-    )
-    {
-        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value: null);
-        return UpdateCache(
-            DcsKeys.GetName(record),
-            await _client.DeleteKeyAsync(record, expected, deadline, cancellationToken)
-        );
-    }
+    ) => WriteKeyAsync(record, value: null, expected, new(deadline, cancellationToken));
 
-    public async Task<WriteOutcome> WriteIfLeaderAsync(
+    public Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,
         DcsVersion expected,
         Instant deadline,
         CancellationToken cancellationToken
-    )
+    ) =>
+        _leaderLock.Tenure is { } tenure
+            ? WriteKeyAsync(record, value, expected, new(deadline, cancellationToken), tenure)
+            : Task.FromResult(WriteOutcome.Conflict);
+
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
     {
-        if (_leaderLock.Tenure is not { } tenure)
-        {
-            return WriteOutcome.Conflict;
-        }
-
-        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value);
-        return UpdateCache(
-            DcsKeys.GetName(record),
-            await _client.WriteKeyAsLeaderAsync(_self, tenure, record, value, expected, deadline, cancellationToken)
-        );
+        _connection.Freshness.Timing = new CacheTiming(ttl, loopWait, retryTimeout);
+        _connection.Freshness.Signal(); // The new settings may make a read due.
     }
-
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
-        _watch.ChangeTiming(new CacheTiming(ttl, loopWait, retryTimeout));
 
     public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
@@ -363,22 +282,14 @@ public sealed class EtcdDcs : IAgentDcs
         _options.Tls?.Apply(reloaded.Tls);
         if (reloaded.User is { } user && _connection.Login.SetPendingUser(user))
         {
-            var attempt = new EtcdAttempt(_connection.Endpoints.Current, _connection.Now + _connection.AttemptTimeout);
-            await _connection.Login.TryPendingUserAsync(
-                _connection.CreateLoginCalls(EtcdChannelKind.Bulk, attempt, cancellationToken)
-            );
+            var attempt = _connection.CreateAttempt(_connection.Endpoints.Current, cancellationToken);
+            await _connection.Login.TryPendingUserAsync(_connection.CreateLoginCalls(attempt));
         }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _watch.DisposeAsync();
-        _client.Dispose();
     }
 
     /// <summary>Returns this node's member key if it is attached to the current lease; otherwise null.</summary>
     private StoredKey? FindOwnMemberKey() =>
-        _cache.Find(DcsKeys.GetMemberKeyName(_self)) is { } member && member.Lease == _lease.Current?.LeaseId
+        Cache.Find(DcsKeys.GetMemberKeyName(_self)) is { } member && member.Lease == _lease.Current?.LeaseId
             ? member
             : null;
 
@@ -386,7 +297,7 @@ public sealed class EtcdDcs : IAgentDcs
     /// Returns a usable lease, or null if the request for one fails. etcd is contacted only if there is no lease,
     /// <c>ttl</c> has changed, or etcd was restored.
     /// </summary>
-    private async Task<EtcdLeaseState?> EnsureLeaseAsync(Instant deadline, CancellationToken cancellationToken)
+    private async Task<EtcdLeaseState?> EnsureLeaseAsync(DcsCall call)
     {
         if (
             _lease.Current is { } current
@@ -397,26 +308,29 @@ public sealed class EtcdDcs : IAgentDcs
             return current;
         }
 
-        var reply = await _connection.RunAsync(
-            EtcdChannelKind.Lease,
-            EtcdRetryMode.Once,
-            attempt => _lease.RenewOrGrantAsync(attempt, cancellationToken),
-            deadline,
-            cancellationToken
-        );
-        if (!reply.IsOk)
-        {
-            _client.RecordFailure(reply.Status);
-        }
+        return (await RenewLeaseAsync(EtcdRetryMode.Once, call)).Message;
+    }
 
-        return reply.Message;
+    private Task<GrpcReply<EtcdLeaseState>> RenewLeaseAsync(EtcdRetryMode retryMode, DcsCall call) =>
+        _connection.RunAsync(EtcdChannelKind.Lease, retryMode, _lease.RenewOrGrantAsync, call);
+
+    private async Task<WriteOutcome> WriteKeyAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion? expected,
+        DcsCall call,
+        LeaderTenure? tenure = null
+    )
+    {
+        using var ownWrite = Cache.BeginOwnWrite(DcsKeys.GetName(record), value);
+        return UpdateCache(DcsKeys.GetName(record), await _client.WriteKeyAsync(record, value, expected, call, tenure));
     }
 
     private WriteOutcome UpdateCache(string name, EtcdWriteResult write)
     {
         if (write.Revision > 0)
         {
-            _cache.ApplyWriteResult(name, write.Key, write.Revision);
+            Cache.ApplyWriteResult(name, write.Key, write.Revision);
         }
 
         return write.Outcome;

@@ -7,6 +7,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd;
 
@@ -80,14 +81,13 @@ public static class EtcdHandshakeCheck
         using var client = new TcpClient();
         try
         {
-            await client
-                .ConnectAsync(endpoint.DnsSafeHost, endpoint.Port, cancellationToken)
-                .AsTask()
-                .WaitAsync(Timeout, clock, cancellationToken);
+            using var timeout = new TimeoutScope(Timeout, clock, cancellationToken);
+            await client.ConnectAsync(endpoint.DnsSafeHost, endpoint.Port, timeout.Token);
             return true;
         }
-        catch (Exception e) when (e is SocketException or TimeoutException)
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             return false;
         }
     }

@@ -12,34 +12,36 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>Reads and writes a cluster's keys in etcd v3, without a lease or a watch.</summary>
 internal sealed class EtcdOperatorDcs(EtcdOptions options, TimeProvider clock) : IOperatorDcs
 {
-    private readonly EtcdClient _client = new(options, CacheTiming.Default, clock, new Random(), NullLogger.Instance);
+    private readonly EtcdConnection _connection = new(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
+
+    private EtcdClient Client => new(options, _connection);
 
     public string Name => EtcdBackend.ProductName;
 
     public string Address => string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority));
 
-    public string LastFailure => _client.LastFailure;
+    public string LastFailure => _connection.LastFailure;
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _client.ReadAsync(deadline, cancellationToken);
+        Client.ReadAsync(new(deadline, cancellationToken));
 
-    public Task<WriteOutcome> WriteAsync(
+    public async Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
         DcsVersion? expected,
         Instant deadline,
         CancellationToken cancellationToken
-    ) => _client.WriteAsync(record, value, expected, deadline, cancellationToken);
+    ) => (await Client.WriteKeyAsync(record, value, expected, new(deadline, cancellationToken))).Outcome;
 
     public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) =>
         new EtcdSurveyor(options, clock, cancellationToken).RunAsync();
 
     public Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _client.DeleteClusterAsync(deadline, cancellationToken);
+        Client.DeleteClusterAsync(new(deadline, cancellationToken));
 
     public ValueTask DisposeAsync()
     {
-        _client.Dispose();
+        _connection.Dispose();
         return ValueTask.CompletedTask;
     }
 }

@@ -1,7 +1,7 @@
-using System.Globalization;
 using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Net.Client;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Grpc;
 
@@ -50,23 +50,15 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         where TRequest : class
         where TResponse : class
     {
-        using var deadline = new CancellationTokenSource(ClampTimeout(call.Timeout), _clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var deadline = new TimeoutScope(ClampTimeout(call.Timeout), _clock, cancellationToken);
         try
         {
             var headers = CreateHeaders(call);
-            headers.Add(
-                GrpcHandler.TimeoutHeaderName,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{(long)Math.Ceiling(ClampTimeout(call.Timeout).TotalMilliseconds)}m"
-                )
-            );
-            return GrpcReply<TResponse>.Success(
-                await method
-                    .Call(_invoker, request, new CallOptions(headers, cancellationToken: linked.Token))
-                    .ConfigureAwait(false)
-            );
+            var milliseconds = (long)Math.Ceiling(ClampTimeout(call.Timeout).TotalMilliseconds);
+            headers.Add(GrpcHandler.TimeoutHeaderName, $"{milliseconds}m");
+            return await method
+                .Call(_invoker, request, new CallOptions(headers, cancellationToken: deadline.Token))
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
@@ -74,9 +66,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             // Yield to leave the callback first.
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
-            return GrpcReply<TResponse>.Failed(
-                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null, _usesTls)
-            );
+            return GrpcFailure.ToStatus(e, deadline.HasTimedOut ? call.Timeout : null, _usesTls);
         }
     }
 
@@ -86,8 +76,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(ClampTimeout(call.Timeout), _clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var deadline = new TimeoutScope(ClampTimeout(call.Timeout), _clock, cancellationToken);
         GrpcNetWatch? watch = null;
         try
         {
@@ -95,7 +84,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             watch = new GrpcNetWatch(
                 new Watch.WatchClient(_invoker).Watch(CreateHeaders(call), cancellationToken: CancellationToken.None)
             );
-            await watch.BeginAsync(request, linked.Token).ConfigureAwait(false);
+            await watch.BeginAsync(request, deadline.Token).ConfigureAwait(false);
             return GrpcReply<IWatchStream>.Success(watch);
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
@@ -104,9 +93,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             await Task.Yield();
             watch?.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
-            return GrpcReply<IWatchStream>.Failed(
-                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null, _usesTls)
-            );
+            return GrpcFailure.ToStatus(e, deadline.HasTimedOut ? call.Timeout : null, _usesTls);
         }
     }
 

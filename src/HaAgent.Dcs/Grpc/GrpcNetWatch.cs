@@ -32,7 +32,7 @@ internal sealed class GrpcNetWatch(AsyncDuplexStreamingCall<WatchRequest, WatchR
             // Yield to leave the callback before the caller disposes its token sources.
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
-            return GrpcReply<WatchResponse>.Failed(GrpcFailure.ToStatus(e, timedOutAfter: null));
+            return GrpcFailure.ToStatus(e, timedOutAfter: null);
         }
     }
 

@@ -43,6 +43,9 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
     /// </summary>
     public bool IsCausedByClient { get; init; }
 
+    /// <summary>Whether <see cref="Message"/> begins with the address of the server.</summary>
+    public bool NamesEndpoint { get; private init; }
+
     public static GrpcStatus TimedOut(string message) => new(StatusCode.DeadlineExceeded, message, GrpcOrigin.Deadline);
 
     public static GrpcStatus TransportError(string message) =>
@@ -53,7 +56,12 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
     public static GrpcStatus Unconfirmed(string message) => new(StatusCode.Aborted, message, GrpcOrigin.Unconfirmed);
 
     /// <summary>Returns this status with the endpoint prepended to the message.</summary>
-    public GrpcStatus WithEndpoint(object endpoint) => this with { Message = $"{endpoint}: {Message}" };
+    public GrpcStatus WithEndpoint(object endpoint) =>
+        this with
+        {
+            Message = $"{endpoint}: {Message}",
+            NamesEndpoint = true,
+        };
 
     public override string ToString() =>
         Origin switch
@@ -71,6 +79,10 @@ internal readonly record struct GrpcReply<T>(GrpcStatus Status, T? Message)
     public static GrpcReply<T> Success(T message) => new(GrpcStatus.Ok, message);
 
     public static GrpcReply<T> Failed(GrpcStatus status) => new(status, null);
+
+    public static implicit operator GrpcReply<T>(T message) => Success(message);
+
+    public static implicit operator GrpcReply<T>(GrpcStatus status) => Failed(status);
 
     public bool IsOk => Message is not null;
 }

@@ -37,6 +37,10 @@ internal static class DcsHttpHandler
             ActivityHeadersPropagator = null,
         };
 
+    /// <summary>Creates a client that owns the handler. The caller must limit the duration of each request.</summary>
+    public static HttpClient ToClient(this HttpMessageHandler handler, int maxResponseBytes) =>
+        new(handler) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = maxResponseBytes };
+
     /// <summary>Performs the handshake. The handler's own TLS options cannot change after its first request.</summary>
     private static async Task<Stream> StartTlsAsync(
         Stream plain,

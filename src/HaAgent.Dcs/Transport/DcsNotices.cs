@@ -12,13 +12,7 @@ internal sealed partial class DcsNotices(ILogger log)
 
     public void Add(string notice)
     {
-        if (
-            ImmutableInterlocked.Update(
-                ref _all,
-                static (all, added) => all.Contains(added) ? all : all.Add(added),
-                notice
-            )
-        )
+        if (ImmutableInterlocked.Update(ref _all, all => all.Contains(notice) ? all : all.Add(notice)))
         {
             LogNotice(log, notice);
         }

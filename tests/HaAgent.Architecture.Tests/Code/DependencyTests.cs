@@ -79,15 +79,20 @@ public class DependencyTests
         Assert.DoesNotContain(forbidden, AssemblyReferences(Assembly.Load(project).Location));
 
     /// <summary>A generic retry could repeat a lease renewal or a promotion after its deadline.</summary>
+    /// <remarks>The watch only reads, and no lease request waits for it.</remarks>
     [Fact]
-    public void OnlyTheCliAndWebhooksUsePolly() =>
+    public void LeasePathDoesNotUsePolly() =>
         Assert.Equal(
-            ["src/HaAgent/Events/WebhookSender.cs"],
+            ["src/HaAgent.Dcs/Caching/WatchSupervisor.cs"],
             SourceFile
-                .All.Where(file => file is { IsProduct: true, Project: not "HaAgent.Ctl" })
+                .All.Where(file => file.IsProduct && IsOnLeasePath(file))
                 .Where(file => file.Text.Contains("using Polly", StringComparison.Ordinal))
                 .Select(file => file.Path)
         );
+
+    private static bool IsOnLeasePath(SourceFile file) =>
+        file.Project is "HaAgent.Core" or "HaAgent.Runtime" or "HaAgent.Dcs" or "HaAgent.Guard" or "HaAgent.Postgres"
+        || file.Path.StartsWith("src/HaAgent/Guarding/", StringComparison.Ordinal);
 
     [Fact]
     public void PackagesHaveAnExactVersionAndAreDocumented()

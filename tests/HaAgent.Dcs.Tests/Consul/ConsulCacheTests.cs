@@ -1,3 +1,4 @@
+using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Model.Values;
@@ -7,7 +8,9 @@ namespace HaAgent.Dcs.Tests.Consul;
 /// <summary>Tests the orders of responses that a real Consul produces only by chance, or only after minutes.</summary>
 public sealed class ConsulCacheTests
 {
-    private readonly ConsulCache _cache = new(new NodeName("a"), () => default);
+    private readonly ConsulCache _cache = new(new NodeName("a"), new(CacheTiming.Default, TimeProvider.System), () =>
+        default
+    );
 
     public ConsulCacheTests() => Apply(List(20, ("config", 10), ("status", 15)), _cache.Current);
 

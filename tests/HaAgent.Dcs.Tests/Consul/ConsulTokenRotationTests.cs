@@ -3,6 +3,7 @@ using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Tests.Support;
+using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Consul;
@@ -17,7 +18,7 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
 
     private readonly TaskCompletionSource _responsesReleased = new();
 
-    private static ConsulCall Call => new(ConsulTestAgent.Now + TimeSpan.FromSeconds(20), Cancellation);
+    private static DcsCall Call => new(ConsulTestAgent.Now + TimeSpan.FromSeconds(20), Cancellation);
 
     [Fact]
     public async Task RetriesEveryRequest_WhenSeveralAreDeniedWithPreviousToken()
@@ -96,7 +97,7 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
     {
         return connection.ReloadAsync(ReadOptions(token), VerifyAsync, Call);
 
-        async Task<ConsulError?> VerifyAsync(ConsulOptions options, ConsulCall call)
+        async Task<ConsulError?> VerifyAsync(ConsulOptions options, DcsCall call)
         {
             var probe = new ConsulKeyStore(connection).CreateWriteProbe();
             var timeout = call.Deadline - connection.Now;

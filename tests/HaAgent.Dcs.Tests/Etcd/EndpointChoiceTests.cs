@@ -58,7 +58,7 @@ public sealed class EndpointChoiceTests : IDisposable
     [InlineData(5, "b")]
     public void CountsShortenedAttemptAsFailure_OnlyWithShortLease(int ttl, string expected)
     {
-        _connection.Timing = CacheTiming.Default with { Ttl = TimeSpan.FromSeconds(ttl) };
+        _connection.Freshness.Timing = CacheTiming.Default with { Ttl = TimeSpan.FromSeconds(ttl) };
         _connection.ReportEndpointFailure(_connection.Endpoints.Current, Timeout, TimeSpan.FromSeconds(0.8));
         Assert.Equal(expected, _connection.Endpoints.Current.Address.Host);
     }

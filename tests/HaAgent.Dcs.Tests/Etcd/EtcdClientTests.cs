@@ -1,13 +1,11 @@
 using System.Text.Json.Nodes;
-using HaAgent.Dcs.Caching;
-using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
@@ -15,7 +13,7 @@ namespace HaAgent.Dcs.Tests.Etcd;
 public sealed class EtcdClientTests : IAsyncLifetime
 {
     private EtcdServers _etcd = null!;
-    private EtcdClient _client = null!;
+    private EtcdOperatorDcs _client = null!;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -29,7 +27,7 @@ public sealed class EtcdClientTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        _client.Dispose();
+        await _client.DisposeAsync();
         await _etcd.DisposeAsync();
     }
 
@@ -97,15 +95,18 @@ public sealed class EtcdClientTests : IAsyncLifetime
     [Fact]
     public async Task UsesNextEndpoint_WhenFirstRefusesConnections()
     {
-        using var client = CreateClient($"127.0.0.1:1,{_etcd.Hosts}");
-        Assert.IsType<DcsReading.Available>(await client.ReadAsync(Deadline, Cancellation));
+        await using var client = CreateClient($"127.0.0.1:1,{_etcd.Hosts}");
+        Assert.IsType<DcsReading.Available>(await client.ReadFreshAsync(Deadline, Cancellation));
     }
 
     [Fact]
     public async Task ReportsFailure_WhenEtcdIsUnreachable()
     {
-        using var client = CreateClient("127.0.0.1:1");
-        var reading = await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation);
+        await using var client = CreateClient("127.0.0.1:1");
+        var reading = await client.ReadFreshAsync(
+            Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1),
+            Cancellation
+        );
         Assert.Equal(DcsFailure.Unreachable, Assert.IsType<DcsReading.Unavailable>(reading).Failure);
         Assert.NotEqual("", client.LastFailure);
         TestContext.Current.TestOutputHelper?.WriteLine(client.LastFailure);
@@ -117,9 +118,9 @@ public sealed class EtcdClientTests : IAsyncLifetime
         using var httpServer = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         httpServer.Start();
         var accepting = ServeHttpErrorsAsync(httpServer);
-        using var client = CreateClient($"127.0.0.1:{((System.Net.IPEndPoint)httpServer.LocalEndpoint).Port}");
+        await using var client = CreateClient($"127.0.0.1:{((System.Net.IPEndPoint)httpServer.LocalEndpoint).Port}");
         Assert.IsType<DcsReading.Unavailable>(
-            await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation)
+            await client.ReadFreshAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation)
         );
         httpServer.Stop();
         await accepting;
@@ -132,14 +133,14 @@ public sealed class EtcdClientTests : IAsyncLifetime
     {
         using var stopped = new CancellationTokenSource();
         await stopped.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _client.ReadAsync(Deadline, stopped.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _client.ReadFreshAsync(Deadline, stopped.Token));
     }
 
     [Fact]
     public async Task ReturnsDenied_WhenEtcdIsOutOfSpace()
     {
         await using var small = await EtcdServers.StartAsync(new() { QuotaBytes = 64 * 1024 });
-        using var client = CreateClient(small.Hosts);
+        await using var client = CreateClient(small.Hosts);
         var value = $$"""{"filler":"{{new string('x', 30_000)}}"}""";
         var outcome = WriteOutcome.Written;
 
@@ -153,17 +154,11 @@ public sealed class EtcdClientTests : IAsyncLifetime
         }
 
         Assert.Equal(WriteOutcome.Denied, outcome);
-        Assert.IsType<DcsReading.Available>(await client.ReadAsync(Deadline, Cancellation));
+        Assert.IsType<DcsReading.Available>(await client.ReadFreshAsync(Deadline, Cancellation));
     }
 
-    private static EtcdClient CreateClient(string hosts) =>
-        new(
-            EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""),
-            CacheTiming.Default,
-            TimeProvider.System,
-            new Random(3),
-            NullLogger.Instance
-        );
+    private static EtcdOperatorDcs CreateClient(string hosts) =>
+        new(EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""), TimeProvider.System);
 
     private static async Task ServeHttpErrorsAsync(System.Net.Sockets.TcpListener listener)
     {
@@ -186,5 +181,5 @@ public sealed class EtcdClientTests : IAsyncLifetime
     }
 
     private async Task<ClusterState> ReadAsync() =>
-        Assert.IsType<DcsReading.Available>(await _client.ReadAsync(Deadline, Cancellation)).Cluster;
+        Assert.IsType<DcsReading.Available>(await _client.ReadFreshAsync(Deadline, Cancellation)).Cluster;
 }

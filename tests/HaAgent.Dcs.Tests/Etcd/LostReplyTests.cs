@@ -10,7 +10,6 @@ using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
@@ -89,7 +88,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         Assert.NotEqual(before.LeaseId, again.LeaseId);
 
         // Simulate the deletion arriving only now.
-        using var delayedClient = CreateDelayedClient();
+        var delayedClient = CreateDelayedClient();
         const string Leader = "/service/batman/leader";
         var write = await delayedClient.TransactAsync(
             EtcdChannelKind.Lease,
@@ -97,8 +96,7 @@ public sealed class LostReplyTests : IAsyncLifetime
             EtcdRequests.DeleteIfValueAndLease(Leader, "a", before.LeaseId.ToNumber()),
             EtcdRetryMode.UntilDeadline,
             _ => false,
-            _agent.Deadline,
-            EtcdTestAgent.Cancellation
+            new(_agent.Deadline, EtcdTestAgent.Cancellation)
         );
         Assert.Equal(WriteOutcome.Conflict, write.Outcome);
         Assert.Equal(again.LeaseId, write.Key?.Lease);
@@ -144,7 +142,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         );
         await _agent.ReleaseAsync();
         Assert.Equal(LeaseOutcome.Held, (await _observer.AcquireAsync()).Outcome);
-        using var delayedClient = CreateDelayedClient();
+        var delayedClient = CreateDelayedClient();
         Assert.Equal(WriteOutcome.Conflict, await WriteAsync(tenure));
 
         await _observer.ReleaseAsync();
@@ -165,11 +163,10 @@ public sealed class LostReplyTests : IAsyncLifetime
                 await delayedClient.TransactAsync(
                     EtcdChannelKind.Bulk,
                     Sync,
-                    EtcdRequests.SetAsLeader(Sync, "{}", 0, Leader, "a", expectedTenure),
+                    EtcdRequests.Write(Sync, "{}", 0).WhileLeader(Leader, "a", expectedTenure),
                     EtcdRetryMode.Once,
                     _ => false,
-                    _agent.Deadline,
-                    EtcdTestAgent.Cancellation
+                    new(_agent.Deadline, EtcdTestAgent.Cancellation)
                 )
             ).Outcome;
     }
@@ -292,9 +289,6 @@ public sealed class LostReplyTests : IAsyncLifetime
     private EtcdClient CreateDelayedClient() =>
         new(
             EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"),
-            Timing,
-            TimeProvider.System,
-            new Random(7),
-            NullLogger.Instance
+            _observer.Connection
         );
 }

@@ -82,11 +82,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
             NullLogger.Instance,
             connect
         );
-        return new(
-            EtcdDcs.Start(options, connection, TimeProvider.System, NullLogger.Instance),
-            connection,
-            timing.RetryTimeout
-        );
+        return new(new EtcdDcs(options, connection), connection, timing.RetryTimeout);
     }
 
     /// <summary>Starts an agent and waits for its first successful read.</summary>

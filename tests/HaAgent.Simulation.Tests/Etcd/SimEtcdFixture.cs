@@ -121,7 +121,7 @@ internal sealed class SimEtcdFixture
             NullLogger.Instance,
             address => Etcd.Connect(caller, address)
         );
-        return EtcdDcs.Start(options, connection, clock, NullLogger.Instance);
+        return new EtcdDcs(options, connection);
     }
 
     /// <summary>Sends one gRPC request directly to a member, bypassing the real client.</summary>
@@ -146,7 +146,7 @@ internal sealed class SimEtcdFixture
         int member,
         long lease = 0,
         double timeoutSeconds = 3
-    ) => CallAsync(EtcdMethods.Txn, EtcdRequests.Set(key, value, lease), member, timeoutSeconds);
+    ) => CallAsync(EtcdMethods.Txn, EtcdRequests.Write(key, value, lease: lease), member, timeoutSeconds);
 
     public async Task<string?> ReadAsync(string key, int member)
     {

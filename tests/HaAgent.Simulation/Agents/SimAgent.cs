@@ -22,7 +22,6 @@ using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Simulation.Agents;
 
@@ -309,10 +308,10 @@ internal sealed class SimAgent
         }
 
         var options = EtcdOptions.Read(_environment.Etcd, scope, null, name);
-        var connection = new EtcdConnection(options, timing, _clock, random.ToRandom(), NullLogger.Instance, address =>
+        var connection = new EtcdConnection(options, timing, _clock, random.ToRandom(), log, address =>
             _environment.ConnectToEtcd(Process, address)
         );
-        return EtcdDcs.Start(options, connection, _clock, log);
+        return new EtcdDcs(options, connection);
     }
 
     /// <summary>Logs the event if it changed the node state, and forwards it to the subscribers.</summary>

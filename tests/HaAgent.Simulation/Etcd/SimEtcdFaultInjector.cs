@@ -127,12 +127,12 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
     public bool Compact() => ProposeAsOperator(new(SimCommandKind.Compact, null, OperatorOrigin));
 
     public bool Delete(string path) =>
-        ProposeAsOperator(new(SimCommandKind.Transaction, EtcdRequests.Delete(path), OperatorOrigin));
+        ProposeAsOperator(new(SimCommandKind.Transaction, EtcdRequests.Write(path, value: null), OperatorOrigin));
 
     /// <summary>Writes a key without a lease. On Consul, a locked key keeps its session.</summary>
     public bool Put(string path, string value)
     {
-        var transaction = EtcdRequests.Set(path, value, lease: 0);
+        var transaction = EtcdRequests.Write(path, value, lease: 0);
         transaction.Success[0].RequestPut.IgnoreLease = cluster.IsConsul;
         return ProposeAsOperator(new(SimCommandKind.Transaction, transaction, OperatorOrigin));
     }

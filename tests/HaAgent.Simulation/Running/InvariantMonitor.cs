@@ -19,8 +19,7 @@ internal sealed class InvariantMonitor
 {
     private const int LoopDidNotSettleEventId = 1006;
     private const int InternalErrorEventId = 1030;
-    private const int EtcdWatchFailedEventId = 3103;
-    private const int ConsulWatchFailedEventId = 3724;
+    private const int WatchFailedEventId = 3103;
 
     /// <summary>The originator that the servers report for actions of an agent.</summary>
     private const string AgentOriginator = "agent";
@@ -364,7 +363,7 @@ internal sealed class InvariantMonitor
             _cluster.Violations.Add("rules", $"{node}: {formatMessage()}");
         }
 
-        if (id is EtcdWatchFailedEventId or ConsulWatchFailedEventId)
+        if (id == WatchFailedEventId)
         {
             _cluster.Violations.Add("code", $"{node}: {formatMessage()}");
         }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Consul.Client;
 
@@ -16,13 +17,9 @@ internal sealed class ConsulClient(ConsulOptions options, TimeProvider clock) : 
     private const int MaxResponseBytes = 64 << 20;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly HttpClient _http = new(
+    private readonly HttpClient _http = (
         options.CreateHandler?.Invoke() ?? DcsHttpHandler.Create(ConnectTimeout, options.Tls)
-    )
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = MaxResponseBytes,
-    };
+    ).ToClient(MaxResponseBytes);
 
     private volatile ConsulOptions _options = options;
 
@@ -51,13 +48,12 @@ internal sealed class ConsulClient(ConsulOptions options, TimeProvider clock) : 
             return ConsulReply.Failed(ConsulError.TimedOut(TimeSpan.Zero));
         }
 
-        using var timer = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
+        using var timer = new TimeoutScope(timeout, clock, cancellationToken);
         using var message = CreateMessage(request, settings);
         try
         {
-            using var response = await _http.SendAsync(message, linked.Token);
-            var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(linked.Token));
+            using var response = await _http.SendAsync(message, timer.Token);
+            var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(timer.Token));
             var status = response.StatusCode;
             var isExpected = status == HttpStatusCode.OK || status == request.ExpectedStatus;
             return new ConsulReply(status, text, isExpected ? null : ConsulError.FromResponse(request, status, text))
@@ -69,7 +65,7 @@ internal sealed class ConsulClient(ConsulOptions options, TimeProvider clock) : 
         {
             cancellationToken.ThrowIfCancellationRequested();
             return ConsulReply.Failed(
-                e is HttpRequestException failure && !timer.IsCancellationRequested
+                e is HttpRequestException failure && !timer.HasTimedOut
                     ? ConsulError.FromException(failure, settings.Address)
                     : ConsulError.TimedOut(timeout)
             );

@@ -7,24 +7,20 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Consul.Client;
 
 /// <summary>Checks the permissions of the token in <paramref name="options"/>, and returns the error or null.</summary>
-internal delegate Task<ConsulError?> TokenCheck(ConsulOptions options, ConsulCall call);
+internal delegate Task<ConsulError?> TokenCheck(ConsulOptions options, DcsCall call);
 
 /// <summary>
 /// Adds timeouts, retries and the reporting of failures to a <see cref="ConsulClient"/>. Thread-safe.
 /// </summary>
 internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing, TimeProvider clock, ILogger log)
-    : IDisposable
+    : DcsConnection(timing, clock, log)
 {
-    /// <summary>How often a problem that persists is logged again.</summary>
-    public static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(5);
-
     private static readonly TimeSpan MinRequestTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<ConsulError, Instant> _rejectionsLoggedAt = [];
     private readonly Lock _lock = new();
-    private volatile CacheTiming _timing = timing;
     private volatile ConsulError? _lastError;
     private volatile PendingToken? _pendingToken;
 
@@ -33,27 +29,11 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
     public ConsulClient Client { get; } = new(options, clock);
 
-    public RoundTripRecorder RoundTrips { get; } = new();
-
-    public DcsNotices Notices { get; } = new(log);
-
-    public TimeProvider Clock => clock;
-
-    public ILogger Log => log;
-
-    public Instant Now => Instant.Now(clock);
-
     /// <summary>The host and the port of the Consul agent, for messages.</summary>
     public string Address => Client.Options.Address.Authority;
 
     /// <summary>The ACL token of the next request. It can change while other requests are in flight.</summary>
     public ConsulToken? Token => Client.Options.Token;
-
-    public CacheTiming Timing
-    {
-        get => _timing;
-        set => _timing = value;
-    }
 
     /// <summary>The error of the last failed attempt; null if none has failed.</summary>
     public ConsulError? LastError => _lastError;
@@ -63,10 +43,10 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     /// other endpoint to try, and the Consul agent itself retries a request while the servers elect a leader.
     /// </summary>
     public TimeSpan RequestTimeout =>
-        TimeSpan.FromTicks(Math.Max(MinRequestTimeout.Ticks, _timing.RetryTimeout.Ticks / 2));
+        TimeSpan.FromTicks(Math.Max(MinRequestTimeout.Ticks, Timing.RetryTimeout.Ticks / 2));
 
     /// <summary>Sends a request once, and records its round-trip time.</summary>
-    public async Task<ConsulReply> SendAsync(ConsulRequest request, ConsulCall call)
+    public async Task<ConsulReply> SendAsync(ConsulRequest request, DcsCall call)
     {
         var sentAt = Now;
         var timeout = Instant.Min(call.Deadline, sentAt + RequestTimeout) - sentAt;
@@ -81,10 +61,10 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
 
     /// <summary>Repeats an attempt until it succeeds, its error is permanent, or the deadline has passed.</summary>
     /// <returns>The first successful result, or else the most informative error.</returns>
-    public async Task<ConsulResult<T>> RetryAsync<T>(Func<Task<ConsulResult<T>>> attempt, ConsulCall call)
+    public async Task<ConsulResult<T>> RetryAsync<T>(Func<Task<ConsulResult<T>>> attempt, DcsCall call)
     {
         // The first retry is immediate, because its usual cause is a changed key or a closed idle connection.
-        var backoff = TimeSpan.Zero;
+        var backoff = new RetryBackoff(InitialBackoff, MaxBackoff);
         ConsulError? previous = null;
         while (true)
         {
@@ -104,13 +84,11 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
                 Failed?.Invoke();
             }
 
-            if ((error.IsPermanent && !hasNewToken) || Now + backoff >= call.Deadline)
+            if ((error.IsPermanent && !hasNewToken) || !await backoff.TryWaitAsync(call, Clock))
             {
                 return error;
             }
 
-            await Task.Delay(backoff, clock, call.Cancellation);
-            backoff = TimeSpan.FromTicks(Math.Clamp(backoff.Ticks * 2, InitialBackoff.Ticks, MaxBackoff.Ticks));
             previous = hasNewToken ? null : error;
         }
     }
@@ -121,7 +99,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     /// </summary>
     /// <param name="aclToken">The <see cref="Token"/> at the start of the attempt.</param>
     /// <returns>Whether Consul has denied a token that is no longer in use, so that a retry may succeed.</returns>
-    public async Task<bool> HandleFailureAsync(ConsulError error, ConsulToken? aclToken, ConsulCall call)
+    public async Task<bool> HandleFailureAsync(ConsulError error, ConsulToken? aclToken, DcsCall call)
     {
         if (error.Kind == ConsulErrorKind.Denied && await TryReplaceDeniedTokenAsync(aclToken, call))
         {
@@ -131,11 +109,12 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         _lastError = error;
         lock (_lock)
         {
-            var wasLogged = _rejectionsLoggedAt.TryGetValue(error, out var at) && Now - at < ReminderInterval;
+            var wasLogged =
+                _rejectionsLoggedAt.TryGetValue(error, out var at) && Now - at < OutageReporter.ReminderInterval;
             if (error.IsPermanent && !wasLogged)
             {
                 _rejectionsLoggedAt[error] = Now;
-                ConsulLog.RequestRejected(log, Address, error.Message);
+                ConsulLog.RequestRejected(Log, Address, error.Message);
             }
         }
 
@@ -147,7 +126,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     /// A new token is used only after it has passed this check, so that a typing error does not make the leader lose
     /// its lock. A failed check is repeated whenever Consul denies the current token.
     /// </param>
-    public Task ReloadAsync(ConsulOptions reloaded, TokenCheck verify, ConsulCall call)
+    public Task ReloadAsync(ConsulOptions reloaded, TokenCheck verify, DcsCall call)
     {
         Client.Options.Tls?.Apply(reloaded.Tls);
         var next = Client.Options.WithReloaded(reloaded);
@@ -160,9 +139,9 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         return VerifyPendingTokenAsync(call);
     }
 
-    public void Dispose() => Client.Dispose();
+    public override void Dispose() => Client.Dispose();
 
-    private async Task<bool> TryReplaceDeniedTokenAsync(ConsulToken? denied, ConsulCall call)
+    private async Task<bool> TryReplaceDeniedTokenAsync(ConsulToken? denied, DcsCall call)
     {
         // A concurrent request or a reload may have replaced the token already.
         if (Token == denied)
@@ -174,7 +153,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     }
 
     /// <summary>Switches to the pending token if it passes its check, and logs each new reason why it fails.</summary>
-    private async Task VerifyPendingTokenAsync(ConsulCall call)
+    private async Task VerifyPendingTokenAsync(DcsCall call)
     {
         if (_pendingToken is not { } pending)
         {
@@ -194,12 +173,12 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
                 Client.Options = pending.Options;
                 _pendingToken = null;
                 _rejectionsLoggedAt.Clear();
-                ConsulLog.NewTokenInUse(log);
+                ConsulLog.NewTokenInUse(Log);
             }
             else if (pending.ShouldLog(error))
             {
                 pending.LoggedErrors.Add(error);
-                ConsulLog.NewTokenUnverified(log, error.Message);
+                ConsulLog.NewTokenUnverified(Log, error.Message);
             }
         }
     }

@@ -36,8 +36,11 @@ internal enum ConsulErrorKind
 
 /// <summary>The reason why a request to Consul failed.</summary>
 /// <param name="Message">The cause and the remedy, as a clause without a final period. Contains no secret.</param>
+/// <remarks>Consul has no error codes. No other type interprets its error messages.</remarks>
 internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
 {
+    private const string TtlRangeMarker = "must be between [";
+
     private const int MaxQuotedLength = 300;
 
     public static readonly ConsulError NotConsul = new(
@@ -128,6 +131,24 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
             _ => new(ConsulErrorKind.Protocol, $"{quoted}; check that consul.host is the HTTP API of a Consul agent"),
         };
     }
+
+    /// <summary>Returns the servers' minimum TTL if they have rejected the requested one; otherwise null.</summary>
+    /// <remarks>
+    /// Only this error shows the setting. Its text is <c>... must be between [10s=24h0m0s]</c>. A minimum below one
+    /// second has a smaller unit, and is returned as zero.
+    /// </remarks>
+    public static TimeSpan? FindMinimumTtl(ConsulReply reply) =>
+        !reply.IsSuccess && reply.Text.Split(TtlRangeMarker) is [_, var range]
+            ? GoDuration.Parse(range.Split('=')[0]) ?? TimeSpan.Zero
+            : null;
+
+    /// <summary>Whether an operation of a transaction lacked a permission.</summary>
+    public static bool IsDenial(TxnErrorJson error) =>
+        error.What.StartsWith("Permission denied", StringComparison.Ordinal);
+
+    /// <summary>Whether an operation of a transaction named a session that no longer exists.</summary>
+    public static bool IsInvalidSession(TxnErrorJson error) =>
+        error.What.StartsWith("invalid session", StringComparison.Ordinal);
 
     public static ConsulError FromException(HttpRequestException exception, Uri address)
     {

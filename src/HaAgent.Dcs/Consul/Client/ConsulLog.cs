@@ -5,36 +5,12 @@ namespace HaAgent.Dcs.Consul.Client;
 /// <summary>Log messages of the Consul client (event IDs 3720 to 3759).</summary>
 internal static partial class ConsulLog
 {
-    [LoggerMessage(EventId = 3720, Level = LogLevel.Warning, Message = "Consul at {Address} is unavailable: {Cause}")]
-    public static partial void OutageStarted(ILogger log, string address, string cause);
-
-    [LoggerMessage(
-        EventId = 3721,
-        Level = LogLevel.Warning,
-        Message = "Consul at {Address} is still unavailable after {Seconds:0} s: {Cause}"
-    )]
-    public static partial void OutageContinues(ILogger log, string address, double seconds, string cause);
-
-    [LoggerMessage(
-        EventId = 3722,
-        Level = LogLevel.Information,
-        Message = "Consul is available again after {Seconds:0.0} s"
-    )]
-    public static partial void OutageEnded(ILogger log, double seconds);
-
     [LoggerMessage(
         EventId = 3723,
         Level = LogLevel.Error,
         Message = "Consul at {Address} rejects a request of this agent: {Cause}"
     )]
     public static partial void RequestRejected(ILogger log, string address, string cause);
-
-    [LoggerMessage(
-        EventId = 3724,
-        Level = LogLevel.Error,
-        Message = "The watch on the keys in Consul failed because of an internal error; restarting it"
-    )]
-    public static partial void WatchCrashed(ILogger log, Exception exception);
 
     [LoggerMessage(
         EventId = 3730,

@@ -8,16 +8,12 @@ namespace HaAgent.Dcs.Consul.Keys;
 /// Keeps the newest of the listings that concurrent requests return, and detects that Consul has lost data.
 /// Thread-safe.
 /// </summary>
-internal sealed class ConsulCache(NodeName self, Func<Instant> getNow)
+internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<Instant> getNow)
 {
     private readonly Lock _lock = new();
     private volatile ConsulListing _current = ConsulListing.Empty;
     private volatile RenewalRecord? _lastRenewal;
     private long _sequence;
-    private Instant? _confirmedAt;
-
-    /// <summary>Raised on an arbitrary thread after a linearizable read has confirmed the cache.</summary>
-    public event Action? Confirmed;
 
     /// <summary>The keys that the HA loop sees, with their parsed state and their notifications.</summary>
     public KeyCache Keys { get; } = new(self);
@@ -33,16 +29,7 @@ internal sealed class ConsulCache(NodeName self, Func<Instant> getNow)
     /// <summary>
     /// The instant up to which the cache is known to contain every change; null before the first read.
     /// </summary>
-    public Instant? ConfirmedAt
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _confirmedAt;
-            }
-        }
-    }
+    public Instant? ConfirmedAt => freshness.ConfirmedAt;
 
     /// <summary>Stores the result of a consistent read or of a transaction.</summary>
     /// <param name="basis">The value of <see cref="Current"/> when the request was sent.</param>
@@ -69,12 +56,7 @@ internal sealed class ConsulCache(NodeName self, Func<Instant> getNow)
         }
 
         Publish();
-        lock (_lock)
-        {
-            _confirmedAt = _confirmedAt > sentAt ? _confirmedAt : sentAt;
-        }
-
-        Confirmed?.Invoke();
+        freshness.Confirm(sentAt);
         return true;
     }
 

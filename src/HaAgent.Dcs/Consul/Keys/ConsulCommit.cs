@@ -28,15 +28,14 @@ internal sealed record ConsulCommit(string? Conflict, KvEntryJson[] Entries)
             return ConsulError.NotConsul;
         }
 
-        bool HasError(string start) => errors.Any(error => error.What.StartsWith(start, StringComparison.Ordinal));
-        if (HasError("Permission denied"))
+        if (errors.Any(ConsulError.IsDenial))
         {
             return ConsulError.KeysDenied;
         }
 
         if (errors.Length > 0)
         {
-            return new ConsulCommit(errors[0].What, []) { IsSessionInvalid = HasError("invalid session") };
+            return new ConsulCommit(errors[0].What, []) { IsSessionInvalid = errors.Any(ConsulError.IsInvalidSession) };
         }
 
         return reply.Status == HttpStatusCode.OK

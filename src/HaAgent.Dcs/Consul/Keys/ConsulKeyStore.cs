@@ -3,6 +3,7 @@ using System.Net;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
@@ -23,7 +24,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     private readonly string _prefix = connection.Client.Options.Keys.Prefix.TrimStart('/');
     private readonly NodeName _self = connection.Client.Options.Self;
 
-    public ConsulCache Cache { get; } = new(connection.Client.Options.Self, () => connection.Now);
+    public ConsulCache Cache { get; } = new(connection.Client.Options.Self, connection.Freshness, () => connection.Now);
 
     public ConsulTransaction Begin() => new(_prefix);
 
@@ -41,7 +42,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     }
 
     /// <summary>Reads all keys with a consistent read, and retries until the deadline.</summary>
-    public async Task<DcsReading> ReadAsync(ConsulCall call)
+    public async Task<DcsReading> ReadAsync(DcsCall call)
     {
         var sentAt = connection.Now;
         var result = await connection.RetryAsync(() => RefreshAsync(call), call);
@@ -51,7 +52,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     }
 
     /// <summary>Returns the names of all readable keys in the namespace, relative to it.</summary>
-    public async Task<ConsulResult<string[]>> ListNamespaceAsync(ConsulCall call)
+    public async Task<ConsulResult<string[]>> ListNamespaceAsync(DcsCall call)
     {
         var prefix = connection.Client.Options.Keys.NamespacePrefix.TrimStart('/');
         var reply = await connection.SendAsync(CreateRequest(prefix, "keys"), call);
@@ -67,7 +68,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
 
     /// <summary>Reads all keys with one consistent read.</summary>
     /// <returns>A listing that contains every write that was committed before this call.</returns>
-    public async Task<ConsulResult<ConsulListing>> RefreshAsync(ConsulCall call)
+    public async Task<ConsulResult<ConsulListing>> RefreshAsync(DcsCall call)
     {
         var start = StartRequest();
         var read = await ParseListingAsync(await connection.SendAsync(CreateRead("&consistent"), call), start, call);
@@ -105,7 +106,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             return false;
         }
 
-        var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
+        var call = new DcsCall(connection.Now + connection.RequestTimeout, cancellationToken);
         var read = await ParseListingAsync(reply, start, call);
         if (read.HasFailed)
         {
@@ -120,7 +121,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// <summary>
     /// Sends a transaction once. If it is applied, the cache shows its effect when this call returns.
     /// </summary>
-    public async Task<ConsulResult<ConsulCommit>> CommitAsync(ConsulTransaction transaction, ConsulCall call)
+    public async Task<ConsulResult<ConsulCommit>> CommitAsync(ConsulTransaction transaction, DcsCall call)
     {
         var start = StartRequest();
         var commit = ConsulCommit.From(await connection.SendAsync(transaction.ToRequest(), call));
@@ -142,7 +143,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         string name,
         string? value,
         DcsVersion? expected,
-        ConsulCall call,
+        DcsCall call,
         ConsulTransaction? transaction = null
     )
     {
@@ -242,7 +243,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     private async Task<ConsulResult<ConsulListing>> ParseListingAsync(
         ConsulReply reply,
         RequestStart start,
-        ConsulCall call
+        DcsCall call
     )
     {
         var isEmpty = reply is { IsSuccess: true, Status: HttpStatusCode.NotFound };
@@ -268,7 +269,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         ConsulTransaction transaction,
         ConsulCommit commit,
         RequestStart start,
-        ConsulCall call
+        DcsCall call
     )
     {
         var read = GetResultingKeys(transaction, commit);
@@ -291,7 +292,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
         ConsulListing read,
         IEnumerable<string> expectedNames,
         ConsulToken? listedWith,
-        ConsulCall call
+        DcsCall call
     )
     {
         var missing = expectedNames.Where(name => !read.Entries.ContainsKey(name)).ToArray();

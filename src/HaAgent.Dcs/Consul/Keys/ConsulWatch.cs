@@ -1,7 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
-using HaAgent.Model.Cluster;
-using HaAgent.Model.Values;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Consul.Keys;
 
@@ -9,116 +9,32 @@ namespace HaAgent.Dcs.Consul.Keys;
 /// Keeps the cache current with blocking queries, and confirms it with a consistent read whenever no other request has
 /// done so for <see cref="CacheTiming.RefreshInterval"/>.
 /// </summary>
-internal sealed class ConsulWatch : IAsyncDisposable
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer and no wait handle.")]
+internal sealed class ConsulWatch(ConsulConnection connection, ConsulKeyStore keys)
 {
-    /// <summary>Limits the rate of requests if they fail, or if blocking queries end early without a change.</summary>
-    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
-
-    private readonly ConsulConnection _connection;
-    private readonly ConsulKeyStore _keys;
-    private readonly ConsulOutageReporter _outages;
-    private readonly BroadcastSignal _confirmed = new();
-    private readonly CancellationTokenSource _stopSource = new();
+    private readonly ConsulOutageDiagnosis _outages = new(connection);
     private CancellationTokenSource _interruptSource = new();
-    private Task _running = Task.CompletedTask;
-    private bool _wasFresh;
-    private long _graceEndTicks;
 
-    public ConsulWatch(ConsulConnection connection, ConsulKeyStore keys)
+    /// <summary>Reads the keys, and follows them until the next read is due or a request fails.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        _connection = connection;
-        _keys = keys;
-        _outages = new ConsulOutageReporter(connection);
-        keys.Cache.Confirmed += RaiseIfAvailabilityChanged;
-        keys.Cache.Confirmed += _confirmed.Signal;
-
-        // A blocking query on a frozen Consul agent fails only after its whole wait, so check earlier if there is
-        // doubt.
-        connection.Failed += Interrupt;
-    }
-
-    /// <summary>Raised when the cache becomes usable or too old to use.</summary>
-    public event Action<DcsChange>? Changed;
-
-    /// <summary>The cached cluster state if a linearizable request has recently confirmed it.</summary>
-    public DcsReading Latest =>
-        _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed)
-            ? new DcsReading.Available(_keys.Cache.Keys.State, confirmed)
-            : new DcsReading.Unavailable(_connection.LastError?.Failure ?? DcsFailure.TimedOut);
-
-    public void Start() =>
-        _running = WatchSupervisor.RunAsync(
-            RunAsync,
-            e => ConsulLog.WatchCrashed(_connection.Log, e),
-            _connection.Clock,
-            _stopSource.Token
-        );
-
-    /// <inheritdoc cref="IDcs.ReadAsync"/>
-    public Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken) =>
-        CacheWaiter.WaitAsync(() => _confirmed.Next, () => Latest, deadline, _connection.Clock, cancellationToken);
-
-    /// <summary>Applies new timing settings, and ends a blocking query that was sized for the previous ones.</summary>
-    public void ChangeTiming(CacheTiming timing)
-    {
-        if (timing == _connection.Timing)
+        var aclToken = connection.Token;
+        if (await FollowAsync(cancellationToken) is { } error)
         {
-            return;
-        }
-
-        if (_keys.Cache.ConfirmedAt is { } confirmed)
-        {
-            var graceEnd = timing.GetGraceEnd(confirmed + _connection.Timing.MaxCacheAge, _connection.Now);
-            Interlocked.Exchange(ref _graceEndTicks, graceEnd.Ticks);
-        }
-
-        _connection.Timing = timing;
-        Interrupt();
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_stopSource.IsCancellationRequested)
-        {
-            return;
-        }
-
-        await _stopSource.CancelOnCurrentContextAsync();
-        await _running;
-        _stopSource.Dispose();
-    }
-
-    private async Task RunAsync(CancellationToken cancellationToken)
-    {
-        var backoff = InitialBackoff;
-        while (true)
-        {
-            var (startedAt, aclToken) = (_connection.Now, _connection.Token);
-            if (await FollowAsync(cancellationToken) is { } error)
-            {
-                await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
-                RaiseIfAvailabilityChanged();
-            }
-
-            if (_connection.Now - startedAt > MaxBackoff)
-            {
-                backoff = InitialBackoff;
-                continue;
-            }
-
-            await Task.Delay(backoff, _connection.Clock, cancellationToken);
-            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+            await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
         }
     }
+
+    /// <summary>Ends the current blocking query, so that the keys are read again.</summary>
+    public void Interrupt() => _ = Interlocked.Exchange(ref _interruptSource, new()).CancelOnCurrentContextAsync();
 
     /// <summary>Reads the keys, and follows their changes until the next consistent read is due.</summary>
     /// <returns>The error if a request has failed; otherwise null.</returns>
     private async Task<ConsulError?> FollowAsync(CancellationToken cancellationToken)
     {
         var interrupted = Volatile.Read(ref _interruptSource).Token;
-        var call = new ConsulCall(_connection.Now + _connection.RequestTimeout * 2, cancellationToken);
-        if ((await _keys.RefreshAsync(call)).Error is { } error)
+        var call = new DcsCall(connection.Now + connection.RequestTimeout * 2, cancellationToken);
+        if ((await keys.RefreshAsync(call)).Error is { } error)
         {
             return error;
         }
@@ -127,11 +43,9 @@ internal sealed class ConsulWatch : IAsyncDisposable
         using var source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, interrupted);
         try
         {
-            while (
-                _keys.Cache.ConfirmedAt + _connection.Timing.RefreshInterval - _connection.Now is { Ticks: > 0 } left
-            )
+            while (keys.Cache.ConfirmedAt + connection.Timing.RefreshInterval - connection.Now is { Ticks: > 0 } left)
             {
-                var hasChanged = await _keys.WaitForChangeAsync(left, source.Token);
+                var hasChanged = await keys.WaitForChangeAsync(left, source.Token);
                 if (hasChanged.HasFailed || !hasChanged.Value)
                 {
                     return hasChanged.Error;
@@ -145,20 +59,4 @@ internal sealed class ConsulWatch : IAsyncDisposable
 
         return null;
     }
-
-    /// <summary>Ends the blocking query that is in flight.</summary>
-    private void Interrupt() => _ = Interlocked.Exchange(ref _interruptSource, new()).CancelOnCurrentContextAsync();
-
-    private void RaiseIfAvailabilityChanged()
-    {
-        var isFresh = _keys.Cache.ConfirmedAt is { } confirmed && IsFresh(confirmed);
-        if (Interlocked.Exchange(ref _wasFresh, isFresh) != isFresh)
-        {
-            Changed?.Invoke(DcsChange.Availability);
-        }
-    }
-
-    private bool IsFresh(Instant confirmedAt) =>
-        _connection.Now - confirmedAt <= _connection.Timing.MaxCacheAge
-        || _connection.Now.Ticks < Interlocked.Read(ref _graceEndTicks);
 }

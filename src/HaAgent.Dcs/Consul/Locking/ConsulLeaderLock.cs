@@ -3,6 +3,7 @@ using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
@@ -42,7 +43,7 @@ internal sealed class ConsulLeaderLock(
     /// <summary>The leader key as last confirmed; null if this process is not known to hold the lock.</summary>
     public StoredKey? HeldKey => _heldKey;
 
-    public Task<LeaseResult> AcquireAsync(ConsulCall call)
+    public Task<LeaseResult> AcquireAsync(DcsCall call)
     {
         var decidedOn = keys.Cache.ConfirmedAt is null ? null : keys.Cache.Current;
         return StartTenureAsync(call, (listing, sessionId) =>
@@ -62,9 +63,9 @@ internal sealed class ConsulLeaderLock(
         });
     }
 
-    public Task<LeaseResult> ForceAcquireAsync(ConsulCall call) => StartTenureAsync(call, (_, _) => null);
+    public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => StartTenureAsync(call, (_, _) => null);
 
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, ConsulCall call) =>
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, DcsCall call) =>
         StartTenureAsync(call, (listing, sessionId) =>
         {
             if (listing.GetVersion(DcsKeys.Leader) == expected)
@@ -75,13 +76,13 @@ internal sealed class ConsulLeaderLock(
             return listing.Leader is { } key ? FindMismatch(key, sessionId) : Free;
         });
 
-    public Task<LeaseResult> RenewAsync(bool mayCreate, ConsulCall call) =>
+    public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
         TakeAsync(rewritesKey: false, call, (listing, sessionId) => CheckRenewal(listing, sessionId, mayCreate));
 
     /// <summary>
     /// Deletes the leader key if it has this node's name and cannot belong to another agent with the same name.
     /// </summary>
-    public async Task<WriteOutcome> ReleaseAsync(ConsulCall call)
+    public async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         _heldKey = null;
         using var ownWrite = keys.Cache.Keys.BeginOwnWrite(DcsKeys.Leader, value: null);
@@ -186,14 +187,14 @@ internal sealed class ConsulLeaderLock(
         );
     }
 
-    private Task<LeaseResult> StartTenureAsync(ConsulCall call, Precondition precondition)
+    private Task<LeaseResult> StartTenureAsync(DcsCall call, Precondition precondition)
     {
         _heldKey = null;
         return TakeAsync(rewritesKey: true, call, precondition);
     }
 
     /// <param name="rewritesKey">Whether the leader key is written even if this session has locked it already.</param>
-    private async Task<LeaseResult> TakeAsync(bool rewritesKey, ConsulCall call, Precondition precondition)
+    private async Task<LeaseResult> TakeAsync(bool rewritesKey, DcsCall call, Precondition precondition)
     {
         using var ownWrite = keys.Cache.Keys.BeginOwnWrite(DcsKeys.Leader, _self.Value);
         var trustsCache = keys.Cache.ConfirmedAt is not null;
@@ -240,7 +241,7 @@ internal sealed class ConsulLeaderLock(
         ConsulListing listing,
         ConsulSessionState current,
         bool rewritesKey,
-        ConsulCall call
+        DcsCall call
     )
     {
         var guarantee = current.Ttl < connection.Timing.Ttl ? current.Ttl : connection.Timing.Ttl;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Consul.Locking;
@@ -26,8 +27,6 @@ internal sealed class ConsulSession(ConsulConnection connection)
     /// </summary>
     private static readonly TimeSpan MinTtl = TimeSpan.FromSeconds(5);
 
-    private const string TtlRangeMarker = "must be between [";
-
     private volatile LeaseTerms _terms = new(ExpiryFactor, MinTtl);
     private ConsulSessionState? _current;
     private long _renewedAtTicks;
@@ -38,7 +37,7 @@ internal sealed class ConsulSession(ConsulConnection connection)
     private TimeSpan WantedTtl => _terms.GetLeaseTtl(connection.Timing.Ttl);
 
     /// <summary>Returns the session. Contacts Consul only if there is none, or if <c>ttl</c> has changed.</summary>
-    public async Task<ConsulResult<ConsulSessionState>> EnsureAsync(ConsulCall call)
+    public async Task<ConsulResult<ConsulSessionState>> EnsureAsync(DcsCall call)
     {
         var previous = Volatile.Read(ref _current);
         if (previous?.Ttl == WantedTtl)
@@ -48,7 +47,7 @@ internal sealed class ConsulSession(ConsulConnection connection)
 
         var (ttl, sentAt) = (WantedTtl, connection.Now);
         var reply = await connection.SendAsync(CreateRequest(connection.Client.Options, ttl), call);
-        if (FindMinimumTtl(reply) is { } minimum && minimum > ttl)
+        if (ConsulError.FindMinimumTtl(reply) is { } minimum && minimum > ttl)
         {
             RaiseMinimumTtl(minimum);
             return await EnsureAsync(call);
@@ -75,7 +74,7 @@ internal sealed class ConsulSession(ConsulConnection connection)
 
     /// <summary>Renews a session. If it no longer exists, the next <see cref="EnsureAsync"/> creates one.</summary>
     /// <returns>The error, or null if the session was renewed.</returns>
-    public async Task<ConsulError?> RenewAsync(ConsulSessionState session, ConsulCall call)
+    public async Task<ConsulError?> RenewAsync(ConsulSessionState session, DcsCall call)
     {
         var sentAt = connection.Now;
         var request = new ConsulRequest(HttpMethod.Put, $"session/renew/{session.Id}")
@@ -107,7 +106,7 @@ internal sealed class ConsulSession(ConsulConnection connection)
     public static async Task<ConsulResult<SessionJson[]>> ReadAsync(
         ConsulConnection connection,
         LeaseId id,
-        ConsulCall call
+        DcsCall call
     )
     {
         var request = new ConsulRequest(
@@ -149,16 +148,6 @@ internal sealed class ConsulSession(ConsulConnection connection)
     /// checks the permission first and then rejects the TTL.
     /// </summary>
     public static ConsulRequest CreateProbe(ConsulOptions options) => CreateRequest(options, TimeSpan.FromHours(25));
-
-    /// <summary>Returns the servers' minimum TTL if they have rejected the requested one; otherwise null.</summary>
-    /// <remarks>
-    /// Only this error shows the setting. Its text is <c>... must be between [10s=24h0m0s]</c>. A minimum below one
-    /// second has a smaller unit, and is returned as zero.
-    /// </remarks>
-    public static TimeSpan? FindMinimumTtl(ConsulReply reply) =>
-        !reply.IsSuccess && reply.Text.Split(TtlRangeMarker) is [_, var range]
-            ? GoDuration.Parse(range.Split('=')[0]) ?? TimeSpan.Zero
-            : null;
 
     /// <summary>Returns the terms that result from the servers' minimum TTL.</summary>
     public static LeaseTerms GetTerms(TimeSpan minimum) => new(ExpiryFactor, minimum > MinTtl ? minimum : MinTtl);

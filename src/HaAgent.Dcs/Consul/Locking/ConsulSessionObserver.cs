@@ -1,5 +1,6 @@
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
@@ -25,7 +26,7 @@ internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulC
     private string? _raftLeader;
 
     /// <inheritdoc cref="Contracts.INameConflictDcs.IsBeingRenewedAsync"/>
-    public async Task<bool> IsBeingRenewedAsync(LeaseId session, ConsulCall call)
+    public async Task<bool> IsBeingRenewedAsync(LeaseId session, DcsCall call)
     {
         if (cache.LastRenewal is { } renewal && renewal.Session == session)
         {
@@ -36,7 +37,7 @@ internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulC
             || await HasOutlivedExpiryAsync(session, call);
     }
 
-    private async Task<bool> HasOutlivedExpiryAsync(LeaseId session, ConsulCall call)
+    private async Task<bool> HasOutlivedExpiryAsync(LeaseId session, DcsCall call)
     {
         var sentAt = connection.Now;
         var info = await ConsulSession.ReadAsync(connection, session, call);

@@ -6,7 +6,7 @@ namespace HaAgent.Dcs.Consul.Services;
 
 /// <summary>The requests of the service registration. No request is retried.</summary>
 /// <remarks>A method returns null or false if its request failed, and sets <see cref="LastFailure"/>.</remarks>
-internal sealed class ServiceApi(ConsulClient client)
+internal sealed class ServiceApi(ConsulClient client, CancellationToken cancellationToken)
 {
     /// <summary>A change of role waits for the request that is in progress, so the timeout is short.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -16,7 +16,7 @@ internal sealed class ServiceApi(ConsulClient client)
     public string LastFailure { get; private set; } = "";
 
     /// <summary>Reads the service from the local Consul agent, without contacting the servers.</summary>
-    public async Task<ServiceEntry?> ReadLocalAsync(string id, CancellationToken cancellationToken)
+    public async Task<ServiceEntry?> ReadLocalAsync(string id)
     {
         var path = $"agent/health/service/id/{Uri.EscapeDataString(id)}";
         var reply = await client.SendAsync(new ConsulRequest(HttpMethod.Get, path), Timeout, cancellationToken);
@@ -34,7 +34,7 @@ internal sealed class ServiceApi(ConsulClient client)
     /// Reads all instances of the service from the catalog, from which Consul answers DNS queries. Consul omits the
     /// instances on nodes that the token may not read.
     /// </summary>
-    public async Task<List<ServiceEntry>?> ReadCatalogAsync(string name, CancellationToken cancellationToken)
+    public async Task<List<ServiceEntry>?> ReadCatalogAsync(string name)
     {
         var request = new ConsulRequest(HttpMethod.Get, $"health/service/{name}");
         var reply = await client.SendAsync(request, Timeout, cancellationToken);
@@ -42,7 +42,7 @@ internal sealed class ServiceApi(ConsulClient client)
     }
 
     /// <summary>Returns whether the catalog has a Consul node, and the token may read it.</summary>
-    public async Task<bool?> IsNodeListedAsync(string node, CancellationToken cancellationToken)
+    public async Task<bool?> IsNodeListedAsync(string node)
     {
         var request = new ConsulRequest(HttpMethod.Get, $"health/node/{Uri.EscapeDataString(node)}");
         var reply = await client.SendAsync(request, Timeout, cancellationToken);
@@ -50,24 +50,21 @@ internal sealed class ServiceApi(ConsulClient client)
     }
 
     /// <summary>Adds or replaces the service. An existing check keeps its status.</summary>
-    public Task<bool> RegisterAsync(
-        ServiceDefinition service,
-        bool enableTagOverride,
-        CancellationToken cancellationToken
-    ) => PutAsync("agent/service/register", service.ToJson(enableTagOverride), cancellationToken);
+    public Task<bool> RegisterAsync(ServiceDefinition service, bool enableTagOverride) =>
+        PutAsync("agent/service/register", service.ToJson(enableTagOverride));
 
-    public Task<bool> DeregisterAsync(string id, CancellationToken cancellationToken) =>
-        PutAsync($"agent/service/deregister/{Uri.EscapeDataString(id)}", json: null, cancellationToken);
+    public Task<bool> DeregisterAsync(string id) =>
+        PutAsync($"agent/service/deregister/{Uri.EscapeDataString(id)}", json: null);
 
     /// <summary>Removes another Consul node's service from the catalog. Its agent may add it again.</summary>
-    public Task<bool> RemoveFromCatalogAsync(string node, string id, CancellationToken cancellationToken)
+    public Task<bool> RemoveFromCatalogAsync(string node, string id)
     {
         var request = new CatalogRemovalRequest(node, id);
         var json = JsonSerializer.Serialize(request, ServiceJsonContext.Default.CatalogRemovalRequest);
-        return PutAsync("catalog/deregister", json, cancellationToken);
+        return PutAsync("catalog/deregister", json);
     }
 
-    private async Task<bool> PutAsync(string path, string? json, CancellationToken cancellationToken)
+    private async Task<bool> PutAsync(string path, string? json)
     {
         var reply = await client.SendAsync(new ConsulRequest(HttpMethod.Put, path, json), Timeout, cancellationToken);
         LastFailure = reply.Error?.Message ?? LastFailure;

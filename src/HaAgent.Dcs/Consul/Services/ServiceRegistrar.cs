@@ -43,8 +43,8 @@ internal sealed class ServiceRegistrar : IServiceRegistry
     public ServiceRegistrar(ConsulClient client, Func<ServiceInstance?> describe, TimeProvider clock, ILogger log)
     {
         (_client, _describe, _clock, _log) = (client, describe, clock, log);
-        _api = new ServiceApi(client);
         _abort = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
+        _api = new ServiceApi(client, _abort.Token);
         _worker = Task.Run(RunAsync);
     }
 
@@ -79,7 +79,7 @@ internal sealed class ServiceRegistrar : IServiceRegistry
             if (_updater is not null)
             {
                 AdoptCurrentGoal();
-                Report(await _updater.ApplyAsync(_abort.Token));
+                Report(await _updater.ApplyAsync());
             }
         }
         catch (OperationCanceledException) when (_abort.IsCancellationRequested)
@@ -127,7 +127,7 @@ internal sealed class ServiceRegistrar : IServiceRegistry
             return;
         }
 
-        var hasSucceeded = await _updater.UpdateAsync(() => ReadGoal().Goal == _goal, _abort.Token);
+        var hasSucceeded = await _updater.UpdateAsync(() => ReadGoal().Goal == _goal);
         Report(hasSucceeded);
         _dueAt = Now + (hasSucceeded && _updater.IsSettled ? VerifyInterval : RetryInterval);
         if (_updater.IsMissingFromCatalog && !_hasReportedCatalog)

@@ -29,27 +29,26 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
 
     /// <summary>Applies the state to the local Consul agent, unless that has already succeeded.</summary>
     /// <returns>False if a request failed.</returns>
-    public async Task<bool> ApplyAsync(CancellationToken cancellationToken) =>
-        _isApplied = _isApplied || await WriteLocalAsync(cancellationToken);
+    public async Task<bool> ApplyAsync() => _isApplied = _isApplied || await WriteLocalAsync();
 
     /// <summary>Applies the state, verifies it, and repairs what Consul has lost or changed.</summary>
     /// <param name="isCurrent">Returns whether the member is still in this state.</param>
     /// <returns>False if a request failed.</returns>
-    public async Task<bool> UpdateAsync(Func<bool> isCurrent, CancellationToken cancellationToken)
+    public async Task<bool> UpdateAsync(Func<bool> isCurrent)
     {
         IsSettled = true;
         if (wanted is null)
         {
             // A registration that timed out can still take effect later, so the absence is verified too.
-            return _isApplied = await WriteLocalAsync(cancellationToken);
+            return _isApplied = await WriteLocalAsync();
         }
 
-        if (!await ApplyAsync(cancellationToken))
+        if (!await ApplyAsync())
         {
             return false;
         }
 
-        var catalog = await api.ReadCatalogAsync(wanted.Name, cancellationToken);
+        var catalog = await api.ReadCatalogAsync(wanted.Name);
         if (!isCurrent())
         {
             return true;
@@ -58,16 +57,16 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
         if (catalog is null)
         {
             // The DCS client reports an outage of the servers. The local agent works without them.
-            return await VerifyLocalAsync(wanted, cancellationToken);
+            return await VerifyLocalAsync(wanted);
         }
 
-        var isExclusive = await RemoveFormerLeadersAsync(wanted, catalog, cancellationToken);
-        return await VerifyCatalogAsync(wanted, catalog, cancellationToken) && isExclusive;
+        var isExclusive = await RemoveFormerLeadersAsync(wanted, catalog);
+        return await VerifyCatalogAsync(wanted, catalog) && isExclusive;
     }
 
-    private async Task<bool> WriteLocalAsync(CancellationToken cancellationToken)
+    private async Task<bool> WriteLocalAsync()
     {
-        if (await api.ReadLocalAsync(_id, cancellationToken) is not { } local)
+        if (await api.ReadLocalAsync(_id) is not { } local)
         {
             return false;
         }
@@ -75,7 +74,7 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
         var isUpdateInPlace = local.Service is not null && CanUpdateInPlace(local);
         if (local.Service is not null && !isUpdateInPlace)
         {
-            if (!await api.DeregisterAsync(_id, cancellationToken))
+            if (!await api.DeregisterAsync(_id))
             {
                 return false;
             }
@@ -91,7 +90,7 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
             return true;
         }
 
-        var isRegistered = await api.RegisterAsync(wanted, enableTagOverride: false, cancellationToken);
+        var isRegistered = await api.RegisterAsync(wanted, enableTagOverride: false);
         if (isRegistered && !(_isApplied && isUpdateInPlace))
         {
             var tags = string.Join(", ", wanted.Tags);
@@ -105,21 +104,17 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
     private bool CanUpdateInPlace(ServiceEntry local) =>
         wanted is not null && wanted.HasSameRole(local) && local.FindCheck()?.IsPassing == wanted.Instance.IsHealthy;
 
-    private async Task<bool> VerifyLocalAsync(ServiceDefinition service, CancellationToken cancellationToken)
+    private async Task<bool> VerifyLocalAsync(ServiceDefinition service)
     {
-        if (await api.ReadLocalAsync(_id, cancellationToken) is not { } local)
+        if (await api.ReadLocalAsync(_id) is not { } local)
         {
             return false;
         }
 
-        return service.IsRepresentedBy(local) || await WriteLocalAsync(cancellationToken);
+        return service.IsRepresentedBy(local) || await WriteLocalAsync();
     }
 
-    private async Task<bool> VerifyCatalogAsync(
-        ServiceDefinition service,
-        List<ServiceEntry> catalog,
-        CancellationToken cancellationToken
-    )
+    private async Task<bool> VerifyCatalogAsync(ServiceDefinition service, List<ServiceEntry> catalog)
     {
         // Other programs may add tags once the override is enabled. Until then, the catalog must have exactly ours.
         var isListed = catalog.Exists(entry =>
@@ -129,24 +124,23 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
         if (isListed)
         {
             _catalogMisses = 0;
-            _isTagOverrideEnabled =
-                _isTagOverrideEnabled || await api.RegisterAsync(service, enableTagOverride: true, cancellationToken);
+            _isTagOverrideEnabled = _isTagOverrideEnabled || await api.RegisterAsync(service, enableTagOverride: true);
             return _isTagOverrideEnabled;
         }
 
         if (++_catalogMisses > MaxCatalogRepairs)
         {
-            return await VerifyLocalAsync(service, cancellationToken);
+            return await VerifyLocalAsync(service);
         }
 
         IsSettled = false;
-        return await RepairCatalogAsync(service, cancellationToken);
+        return await RepairCatalogAsync(service);
     }
 
     /// <summary>Registers again, so that the Consul agent updates the catalog now instead of within a minute.</summary>
-    private async Task<bool> RepairCatalogAsync(ServiceDefinition service, CancellationToken cancellationToken)
+    private async Task<bool> RepairCatalogAsync(ServiceDefinition service)
     {
-        if (await api.ReadLocalAsync(_id, cancellationToken) is not { } local)
+        if (await api.ReadLocalAsync(_id) is not { } local)
         {
             return false;
         }
@@ -155,25 +149,21 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
         // into the catalog, where nothing would ever mark the service as failed.
         if (service.IsRepresentedBy(local) && local.FindCheck() is { Node: { } node })
         {
-            var isNodeListed = await api.IsNodeListedAsync(node, cancellationToken);
+            var isNodeListed = await api.IsNodeListedAsync(node);
             if (isNodeListed != true)
             {
                 return isNodeListed is not null;
             }
         }
 
-        return await WriteLocalAsync(cancellationToken);
+        return await WriteLocalAsync();
     }
 
     /// <summary>
     /// Removes other members that still have the leader's tag. A former leader cannot withdraw its own entry if it is
     /// partitioned or its token is revoked.
     /// </summary>
-    private async Task<bool> RemoveFormerLeadersAsync(
-        ServiceDefinition service,
-        List<ServiceEntry> catalog,
-        CancellationToken cancellationToken
-    )
+    private async Task<bool> RemoveFormerLeadersAsync(ServiceDefinition service, List<ServiceEntry> catalog)
     {
         if (!service.IsServingLeader)
         {
@@ -191,7 +181,7 @@ internal sealed class ServiceUpdater(ServiceApi api, ConsulOptions options, Serv
                 continue;
             }
 
-            if (!await api.RemoveFromCatalogAsync(node, id, cancellationToken))
+            if (!await api.RemoveFromCatalogAsync(node, id))
             {
                 return false;
             }

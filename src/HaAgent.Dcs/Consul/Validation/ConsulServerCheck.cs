@@ -67,7 +67,7 @@ internal sealed class ConsulServerCheck(ConsulConnection connection, Cancellatio
     private async Task<LeaseTerms?> CheckSessionsAsync()
     {
         var reply = await SendAsync(ConsulSession.CreateProbe(Options));
-        if (ConsulSession.FindMinimumTtl(reply) is { } minimum)
+        if (ConsulError.FindMinimumTtl(reply) is { } minimum)
         {
             return ConsulSession.GetTerms(minimum);
         }

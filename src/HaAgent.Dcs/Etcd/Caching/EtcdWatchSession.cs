@@ -6,7 +6,6 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd.Caching;
@@ -30,9 +29,7 @@ internal sealed class EtcdWatchSession(
     EtcdConnection connection,
     EtcdMemberRefresher members,
     KeyCacheRefresher refresher,
-    EtcdEndpoint endpoint,
-    TimeProvider clock,
-    ILogger log
+    EtcdEndpoint endpoint
 )
 {
     private static readonly GrpcStatus ClusterReplacedStatus = GrpcStatus.Unconfirmed("etcd was replaced or restored");
@@ -55,8 +52,8 @@ internal sealed class EtcdWatchSession(
     /// <exception cref="OperationCanceledException">The caller canceled <paramref name="cancellation"/>.</exception>
     public async Task<GrpcStatus> RunAsync(CancellationTokenSource cancellation)
     {
-        var attempt = new EtcdAttempt(endpoint, connection.Now + connection.AttemptTimeout);
-        var reply = await ReadAsync(attempt, cancellation.Token);
+        var attempt = connection.CreateAttempt(endpoint, cancellation.Token);
+        var reply = await ReadAsync(attempt);
         if (reply.Message is not { Header.Revision: var revision, Epoch: var epoch })
         {
             return reply.Status;
@@ -66,11 +63,7 @@ internal sealed class EtcdWatchSession(
         // changes as delivered.
         RecordDelivery();
         _phase = "opening the watch";
-        var opened = await connection.WatchAsync(
-            EtcdRequests.Watch(refresher.Keys.Prefix, revision + 1),
-            attempt,
-            cancellation.Token
-        );
+        var opened = await connection.WatchAsync(EtcdRequests.Watch(refresher.Keys.Prefix, revision + 1), attempt);
         if (opened.Message is not { } stream)
         {
             return opened.Status;
@@ -78,7 +71,7 @@ internal sealed class EtcdWatchSession(
 
         using (stream)
         {
-            DcsLog.WatchStarted(log, refresher.Keys.Prefix, endpoint.ToString(), revision);
+            DcsLog.WatchStarted(connection.Log, refresher.Keys.Prefix, endpoint.ToString(), revision);
             var reading = ReadEventsAsync(stream, epoch, revision, cancellation.Token);
             var verifying = VerifyWatchAsync(epoch, cancellation.Token);
             _phase = "watching";
@@ -172,8 +165,8 @@ internal sealed class EtcdWatchSession(
         while (true)
         {
             Interlocked.Exchange(ref _lastProgressAt, connection.Now.Ticks);
-            await members.RefreshIfDueAsync(CreateAttempt(), cancellationToken);
-            var refreshed = refresher.NextSignal;
+            await members.RefreshIfDueAsync(connection.CreateAttempt(endpoint, cancellationToken));
+            var refreshed = connection.Freshness.WaitForSignalAsync();
             if (connection.TermTracker.Epoch != epoch)
             {
                 return ClusterReplacedStatus;
@@ -185,15 +178,8 @@ internal sealed class EtcdWatchSession(
             }
 
             var deliveryDeadline = (undeliveredSince + connection.AttemptTimeout) ?? Instant.Never;
-            await refreshed
-                .WaitAsync(
-                    Instant.Min(deliveryDeadline, NextReadAt).DelayFrom(connection.Now),
-                    clock,
-                    cancellationToken
-                )
-                .ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
-                ); // A timeout is not an error here.
+            var delay = Instant.Min(deliveryDeadline, NextReadAt).DelayFrom(connection.Now);
+            await refreshed.WaitAsync(delay, connection.Clock, cancellationToken).IgnoreErrors();
             cancellationToken.ThrowIfCancellationRequested();
             if (deliveryDeadline <= connection.Now && IsUndelivered(undeliveredSince))
             {
@@ -202,10 +188,10 @@ internal sealed class EtcdWatchSession(
 
             if (
                 NextReadAt <= connection.Now
-                && await ReadAsync(CreateAttempt(), cancellationToken) is { IsOk: false, Status: var status }
+                && await ReadAsync(connection.CreateAttempt(endpoint, cancellationToken)) is { IsOk: false } failed
             )
             {
-                return status;
+                return failed.Status;
             }
         }
     }
@@ -213,7 +199,8 @@ internal sealed class EtcdWatchSession(
     /// <summary>
     /// The time at which the next read is due. Any successful read postpones it, including that of a lease renewal.
     /// </summary>
-    private Instant NextReadAt => (refresher.ConfirmedAt ?? Instant.Zero) + connection.Timing.RefreshInterval;
+    private Instant NextReadAt =>
+        (connection.Freshness.ConfirmedAt ?? Instant.Zero) + connection.Timing.RefreshInterval;
 
     /// <summary>
     /// Returns whether a read found a change at <paramref name="missedChangeAt"/> and the watch has delivered nothing
@@ -224,19 +211,9 @@ internal sealed class EtcdWatchSession(
 
     private void RecordDelivery() => Interlocked.Exchange(ref _deliveredAt, connection.Now.Ticks);
 
-    private EtcdAttempt CreateAttempt() => new(endpoint, connection.Now + connection.AttemptTimeout);
-
-    private Task<GrpcReply<PrefixReadResult>> ReadAsync(EtcdAttempt attempt, CancellationToken cancellationToken) =>
-        connection.RunAuthenticatedAsync(
-            EtcdChannelKind.Bulk,
-            at => refresher.RefreshAsync(EtcdChannelKind.Bulk, at, cancellationToken),
-            attempt,
-            cancellationToken
-        );
+    private Task<GrpcReply<PrefixReadResult>> ReadAsync(EtcdAttempt attempt) =>
+        connection.RunAuthenticatedAsync(refresher.RefreshAsync, attempt);
 
     /// <summary>Waits for a task to complete, and ignores its exception or cancellation.</summary>
-    private static async Task WaitIgnoringErrorsAsync(Task task) =>
-        await task.ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
-        );
+    public static async Task WaitIgnoringErrorsAsync(Task task) => await task.IgnoreErrors();
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Etcdserverpb;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
-using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
@@ -30,69 +29,25 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 /// </remarks>
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
-    private readonly Lock _lock = new();
-    private readonly BroadcastSignal _signal = new();
-    private Instant? _confirmedAt;
-    private Instant? _missedChangeAt;
-
-    /// <summary>Raised after a read has confirmed the cache. Handlers can run on any thread.</summary>
-    public event Action? Confirmed;
+    private long _missedChangeTicks;
 
     public KeyCache Cache => cache;
 
     public DcsKeys Keys => keys;
 
-    /// <summary>Completes after the next successful read or the next change of the timing settings.</summary>
-    public Task NextSignal => _signal.Next;
-
-    public void NotifyTimingChanged() => _signal.Signal();
-
-    /// <summary>
-    /// The instant up to which the cache is known to contain every change; null before the first read.
-    /// </summary>
-    public Instant? ConfirmedAt
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _confirmedAt;
-            }
-        }
-    }
-
     /// <summary>
     /// When a read last found a change that the watch had not delivered; null if that has never happened.
     /// </summary>
-    public Instant? MissedChangeAt
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _missedChangeAt;
-            }
-        }
-    }
+    public Instant? MissedChangeAt => Interlocked.Read(ref _missedChangeTicks) is not 0 and var at ? new(at) : null;
 
-    public async Task<GrpcReply<PrefixReadResult>> RefreshAsync(
-        EtcdChannelKind channelKind,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    public async Task<GrpcReply<PrefixReadResult>> RefreshAsync(EtcdAttempt attempt)
     {
         var sentAt = connection.Now;
         var cached = cache.TakeSnapshot();
-        var reply = await connection.CallAsync(
-            channelKind,
-            EtcdMethods.Range,
-            EtcdRequests.ReadPrefix(keys.Prefix),
-            attempt,
-            cancellationToken
-        );
+        var reply = await connection.CallAsync(EtcdMethods.Range, EtcdRequests.ReadPrefix(keys.Prefix), attempt);
         if (reply.Message is not { } range)
         {
-            return GrpcReply<PrefixReadResult>.Failed(reply.Status);
+            return reply.Status;
         }
 
         ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, keys.Prefix))];
@@ -106,17 +61,12 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
 
         var epoch = connection.TermTracker.Epoch;
         var answeredAt = connection.Now;
-        var foundChanges = cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId);
-        lock (_lock)
+        if (cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId))
         {
-            // The watch and a lease renewal can read concurrently, so the responses may arrive out of order. Never move
-            // the confirmation time backward.
-            _confirmedAt = _confirmedAt > sentAt ? _confirmedAt : sentAt;
-            _missedChangeAt = foundChanges ? answeredAt : _missedChangeAt;
+            Interlocked.Exchange(ref _missedChangeTicks, answeredAt.Ticks);
         }
 
-        Confirmed?.Invoke();
-        _signal.Signal();
-        return GrpcReply<PrefixReadResult>.Success(read with { Epoch = epoch });
+        connection.Freshness.Confirm(sentAt);
+        return read with { Epoch = epoch };
     }
 }

@@ -27,13 +27,6 @@ internal static partial class DcsLog
     public static partial void WatchEnded(ILogger log, string prefix, string endpoint, string status);
 
     [LoggerMessage(
-        EventId = 3103,
-        Level = LogLevel.Error,
-        Message = "The watch on {Prefix} failed because of an internal error; restarting it"
-    )]
-    public static partial void WatchCrashed(ILogger log, Exception exception, string prefix);
-
-    [LoggerMessage(
         EventId = 3110,
         Level = LogLevel.Information,
         Message = "etcd granted lease {Lease:x} with a TTL of {Ttl} s"
@@ -63,23 +56,6 @@ internal static partial class DcsLog
         Message = "The watch on {Prefix} at {Endpoint} is stale and did not stop when canceled (phase: {Phase}); starting a new watch"
     )]
     public static partial void WatchAbandoned(ILogger log, string prefix, string endpoint, string phase);
-
-    [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "etcd is unavailable: {Cause} ({Failures})")]
-    public static partial void OutageStarted(ILogger log, string cause, string failures);
-
-    [LoggerMessage(
-        EventId = 3131,
-        Level = LogLevel.Warning,
-        Message = "etcd is still unavailable after {Seconds:0} s: {Cause} ({Failures})"
-    )]
-    public static partial void OutageContinues(ILogger log, double seconds, string cause, string failures);
-
-    [LoggerMessage(
-        EventId = 3132,
-        Level = LogLevel.Information,
-        Message = "etcd is available again after {Seconds:0.0} s"
-    )]
-    public static partial void OutageEnded(ILogger log, double seconds);
 
     [LoggerMessage(
         EventId = 3220,

@@ -1,10 +1,10 @@
 using HaAgent.Dcs.Etcd.Endpoints;
-using HaAgent.Model.Values;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>One attempt of an operation on one etcd endpoint. All requests of the attempt share the deadline.</summary>
-internal readonly record struct EtcdAttempt(EtcdEndpoint Endpoint, Instant Deadline);
+internal readonly record struct EtcdAttempt(EtcdEndpoint Endpoint, EtcdChannelKind Channel, DcsCall Call);
 
 /// <summary>Whether a failed operation is retried.</summary>
 internal enum EtcdRetryMode

@@ -1,14 +1,13 @@
 using Etcdserverpb;
 using Grpc.Core;
-using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
@@ -20,127 +19,49 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// The client does no background work, and all reads are linearizable. Every call returns by its deadline. Network and
 /// etcd errors are returned, not thrown; <see cref="OperationCanceledException"/> means that the caller canceled.
 /// </remarks>
-public sealed class EtcdClient : IDisposable
+internal sealed class EtcdClient(EtcdOptions options, EtcdConnection connection)
 {
-    private readonly DcsKeys _keys;
-    private volatile string _lastFailure = "";
-
-    public EtcdClient(EtcdOptions options, CacheTiming timing, TimeProvider clock, Random random, ILogger log)
-        : this(options, new EtcdConnection(options, timing, clock, random, log)) { }
-
-    internal EtcdClient(EtcdOptions options, EtcdConnection connection)
-    {
-        _keys = options.Keys;
-        Connection = connection;
-    }
-
-    /// <summary>Warnings about etcd for the operator, such as an outdated version.</summary>
-    public IReadOnlyList<string> Notices => Connection.Notices.All;
-
-    /// <summary>
-    /// The error message of the last failed call; empty if no call has failed. A failure that the client itself caused,
-    /// for example by leaving almost no time for the call, does not replace an earlier message.
-    /// </summary>
-    public string LastFailure => _lastFailure;
-
-    internal EtcdConnection Connection { get; }
+    private readonly DcsKeys _keys = options.Keys;
+    private readonly NodeName _self = options.Self;
 
     /// <summary>Reads all keys of the cluster.</summary>
-    public async Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken)
+    public async Task<DcsReading> ReadAsync(DcsCall call)
     {
-        var (reply, sentAt) = await ReadPrefixAsync(deadline, cancellationToken);
-        return reply.Message is { } range
-            ? new DcsReading.Available(Parse(range), sentAt)
-            : new DcsReading.Unavailable(RecordFailure(reply.Status));
+        var (reply, sentAt) = await ReadPrefixAsync(call);
+        if (reply.Message is not { } range)
+        {
+            return new DcsReading.Unavailable(EtcdErrors.ToDcsFailure(reply.Status));
+        }
+
+        var epoch = connection.TermTracker.Epoch;
+        var state = ClusterStateParser.Parse(ToStoredKeys(range), previous: null, range.Header.ClusterId, epoch);
+        return new DcsReading.Available(state, sentAt);
     }
 
     /// <summary>Returns the names of all keys in the namespace, relative to it; null if the read has failed.</summary>
-    public async Task<IEnumerable<string>?> ListNamespaceAsync(Instant deadline, CancellationToken cancellationToken)
+    public async Task<IEnumerable<string>?> ListNamespaceAsync(DcsCall call)
     {
         var request = EtcdRequests.ReadPrefix(_keys.NamespacePrefix);
         request.KeysOnly = true;
-        var reply = await Connection.RunAsync(
-            EtcdChannelKind.Bulk,
-            EtcdRetryMode.UntilDeadline,
-            attempt =>
-                Connection.CallAsync(EtcdChannelKind.Bulk, EtcdMethods.Range, request, attempt, cancellationToken),
-            deadline,
-            cancellationToken
-        );
-        if (!reply.IsOk)
-        {
-            RecordFailure(reply.Status);
-        }
-
+        var reply = await connection.SendAsync(EtcdMethods.Range, request, call);
         return reply.Message?.Kvs.Select(key => EtcdRequests.ToStoredKey(key, _keys.NamespacePrefix).Name);
     }
 
-    /// <summary>Creates a key, provided that it does not exist.</summary>
-    public async Task<WriteOutcome> CreateAsync(
-        DcsRecord record,
-        string value,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => (await CreateKeyAsync(record, value, deadline, cancellationToken)).Outcome;
-
-    /// <summary>Writes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
-    public async Task<WriteOutcome> WriteAsync(
-        DcsRecord record,
-        string value,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => (await WriteKeyAsync(record, value, expected, deadline, cancellationToken)).Outcome;
-
-    /// <summary>Deletes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
-    public async Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => (await DeleteKeyAsync(record, expected, deadline, cancellationToken)).Outcome;
-
     /// <summary>Deletes all keys of the cluster.</summary>
-    public async Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken)
+    public async Task<WriteOutcome> DeleteClusterAsync(DcsCall call)
     {
-        var reply = await Connection.RunAsync(
-            EtcdChannelKind.Bulk,
-            EtcdRetryMode.UntilDeadline,
-            attempt =>
-                Connection.CallAsync(
-                    EtcdChannelKind.Bulk,
-                    EtcdMethods.DeleteRange,
-                    EtcdRequests.DeletePrefix(_keys.Prefix),
-                    attempt,
-                    cancellationToken
-                ),
-            deadline,
-            cancellationToken
-        );
-        if (!reply.IsOk)
-        {
-            RecordFailure(reply.Status);
-        }
-
+        var reply = await connection.SendAsync(EtcdMethods.DeleteRange, EtcdRequests.DeletePrefix(_keys.Prefix), call);
         return reply.IsOk ? WriteOutcome.Written : WriteOutcome.Unknown;
     }
 
-    public void Dispose() => Connection.Dispose();
-
-    internal Task<EtcdWriteResult> CreateKeyAsync(
-        DcsRecord record,
-        string value,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) =>
+    public Task<EtcdWriteResult> CreateKeyAsync(DcsRecord record, string value, DcsCall call) =>
         WriteAsync(
             record,
             EtcdRequests.Create(_keys.GetPath(record), value, lease: 0),
             // Reading back an empty value does not prove that this write succeeded: another node may have written the
             // same empty value.
             key => value.Length > 0 && key?.Value == value,
-            deadline,
-            cancellationToken
+            call
         );
 
     /// <summary>
@@ -148,25 +69,20 @@ public sealed class EtcdClient : IDisposable
     /// because an attempt whose reply was lost may have succeeded.
     /// </summary>
     /// <param name="member">This node's member key, as currently stored.</param>
-    internal async Task<EtcdWriteResult> ClaimBootstrapAsync(
-        NodeName self,
-        StoredKey member,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    public async Task<EtcdWriteResult> ClaimBootstrapAsync(StoredKey member, DcsCall call)
     {
         var transaction = EtcdRequests.ClaimBootstrap(
             _keys.GetPath(DcsRecord.Initialize),
-            _keys.GetMemberPath(self),
+            _keys.GetMemberPath(_self),
             member
         );
-        var write = await WriteAsync(DcsRecord.Initialize, transaction, _ => false, deadline, cancellationToken);
+        var write = await WriteAsync(DcsRecord.Initialize, transaction, _ => false, call);
         if (write.Outcome == WriteOutcome.Written)
         {
             return write;
         }
 
-        var (reply, _) = await ReadPrefixAsync(deadline, cancellationToken);
+        var (reply, _) = await ReadPrefixAsync(call);
         if (reply.Message is not { } range)
         {
             return EtcdWriteResult.Unknown;
@@ -174,7 +90,7 @@ public sealed class EtcdClient : IDisposable
 
         var keys = ToStoredKeys(range).ToDictionary(key => key.Name, StringComparer.Ordinal);
         var claim = keys.GetValueOrDefault(DcsKeys.Initialize);
-        var ownMemberKey = keys.GetValueOrDefault(DcsKeys.GetMemberKeyName(self));
+        var ownMemberKey = keys.GetValueOrDefault(DcsKeys.GetMemberKeyName(_self));
 
         // The claim transaction also rewrites this node's member key. So if both keys have the same revision, this node
         // created the initialize key.
@@ -183,100 +99,50 @@ public sealed class EtcdClient : IDisposable
             : write;
     }
 
-    internal Task<EtcdWriteResult> WriteKeyAsync(
-        DcsRecord record,
-        string value,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) =>
-        WriteAsync(
-            record,
-            expected is { } version
-                ? EtcdRequests.SetIfModRevision(_keys.GetPath(record), value, version.ToNumber())
-                : EtcdRequests.Set(_keys.GetPath(record), value, lease: 0),
-            key => key?.Value == value,
-            deadline,
-            cancellationToken
-        );
-
-    internal Task<EtcdWriteResult> DeleteKeyAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) =>
-        WriteAsync(
-            record,
-            expected is { } version
-                ? EtcdRequests.DeleteIfModRevision(_keys.GetPath(record), version.ToNumber())
-                : EtcdRequests.Delete(_keys.GetPath(record)),
-            key => key is null,
-            deadline,
-            cancellationToken
-        );
-
-    /// <summary>
-    /// Writes or deletes a key, provided that the key has the expected version and this node has held the leader lock
-    /// without interruption since <paramref name="tenure"/> began.
-    /// </summary>
-    /// <param name="value">The new value, or null to delete the key.</param>
-    internal Task<EtcdWriteResult> WriteKeyAsLeaderAsync(
-        NodeName self,
-        LeaderTenure tenure,
+    /// <summary>Writes a key, or deletes it if <paramref name="value"/> is null.</summary>
+    /// <param name="expected">The version that the key must have; null for any.</param>
+    /// <param name="tenure">If not null, this node must have held the leader lock ever since this tenure began.</param>
+    public Task<EtcdWriteResult> WriteKeyAsync(
         DcsRecord record,
         string? value,
-        DcsVersion expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) =>
-        WriteAsync(
-            record,
-            EtcdRequests.SetAsLeader(
-                _keys.GetPath(record),
-                value,
-                expected.ToNumber(),
-                _keys.LeaderPath,
-                self.Value,
-                tenure
-            ),
-            key => key?.Value == value,
-            deadline,
-            cancellationToken
-        );
+        DcsVersion? expected,
+        DcsCall call,
+        LeaderTenure? tenure = null
+    )
+    {
+        var transaction = EtcdRequests.Write(_keys.GetPath(record), value, expected?.ToNumber());
+        if (tenure is not null)
+        {
+            transaction.WhileLeader(_keys.LeaderPath, _self.Value, tenure);
+        }
+
+        return WriteAsync(record, transaction, key => key?.Value == value, call);
+    }
 
     /// <summary>
     /// Runs a transaction on one key. If the reply is lost, reads the key back to determine the outcome.
     /// </summary>
     /// <param name="isApplied">Returns whether the key, as read afterward, proves that the write was applied.</param>
-    internal async Task<EtcdWriteResult> TransactAsync(
+    public async Task<EtcdWriteResult> TransactAsync(
         EtcdChannelKind channelKind,
         string path,
         TxnRequest transaction,
         EtcdRetryMode retryMode,
         Func<StoredKey?, bool> isApplied,
-        Instant deadline,
-        CancellationToken cancellationToken
+        DcsCall call
     )
     {
         var mayHaveCommitted = false;
-        var reply = await Connection.RunAsync(
+        var reply = await connection.RunAsync(
             channelKind,
             retryMode,
             async attempt =>
             {
-                var attemptReply = await Connection.CallAsync(
-                    channelKind,
-                    EtcdMethods.Txn,
-                    transaction,
-                    attempt,
-                    cancellationToken
-                );
+                var attemptReply = await connection.CallAsync(EtcdMethods.Txn, transaction, attempt);
                 mayHaveCommitted |= !attemptReply.IsOk;
                 return attemptReply;
             },
-            deadline,
-            cancellationToken
+            call
         );
         if (reply.Message is { } response)
         {
@@ -287,7 +153,6 @@ public sealed class EtcdClient : IDisposable
             return new(written ? WriteOutcome.Written : WriteOutcome.Conflict, response.Header.Revision, keyAfter);
         }
 
-        RecordFailure(reply.Status);
         return EtcdErrors.Classify(reply.Status) switch
         {
             EtcdStatusKind.LeaseNotFound => new EtcdWriteResult(WriteOutcome.Conflict, Revision: 0, Key: null),
@@ -295,8 +160,7 @@ public sealed class EtcdClient : IDisposable
                 channelKind,
                 path,
                 isApplied,
-                deadline,
-                cancellationToken
+                call
             ),
             _ => reply.Status.Code is StatusCode.PermissionDenied or StatusCode.ResourceExhausted
                 ? EtcdWriteResult.Denied
@@ -304,53 +168,21 @@ public sealed class EtcdClient : IDisposable
         };
     }
 
-    /// <summary>
-    /// Stores the status text as <see cref="LastFailure"/>, and returns the status as a <see cref="DcsFailure"/>. A
-    /// failure that the client caused does not replace an earlier message.
-    /// </summary>
-    internal DcsFailure RecordFailure(GrpcStatus status)
+    private async Task<(GrpcReply<RangeResponse> Reply, Instant SentAt)> ReadPrefixAsync(DcsCall call)
     {
-        if (!status.IsCausedByClient || _lastFailure.Length == 0)
-        {
-            _lastFailure = status.ToString();
-        }
-
-        return EtcdErrors.ToDcsFailure(status);
-    }
-
-    private async Task<(GrpcReply<RangeResponse> Reply, Instant SentAt)> ReadPrefixAsync(
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
-    {
-        var sentAt = Connection.Now;
-        var reply = await Connection.RunAsync(
+        var sentAt = connection.Now;
+        var reply = await connection.RunAsync(
             EtcdChannelKind.Bulk,
             EtcdRetryMode.UntilDeadline,
             attempt =>
             {
-                sentAt = Connection.Now;
-                return Connection.CallAsync(
-                    EtcdChannelKind.Bulk,
-                    EtcdMethods.Range,
-                    EtcdRequests.ReadPrefix(_keys.Prefix),
-                    attempt,
-                    cancellationToken
-                );
+                sentAt = connection.Now;
+                return connection.CallAsync(EtcdMethods.Range, EtcdRequests.ReadPrefix(_keys.Prefix), attempt);
             },
-            deadline,
-            cancellationToken
+            call
         );
         return (reply, sentAt);
     }
-
-    private ClusterState Parse(RangeResponse range) =>
-        ClusterStateParser.Parse(
-            ToStoredKeys(range),
-            previous: null,
-            range.Header.ClusterId,
-            Connection.TermTracker.Epoch
-        );
 
     private IEnumerable<StoredKey> ToStoredKeys(RangeResponse range) =>
         range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, _keys.Prefix));
@@ -359,8 +191,7 @@ public sealed class EtcdClient : IDisposable
         DcsRecord record,
         TxnRequest transaction,
         Func<StoredKey?, bool> isApplied,
-        Instant deadline,
-        CancellationToken cancellationToken
+        DcsCall call
     )
     {
         // Bootstrap and synchronous replication depend on the initialize and sync keys, so those writes are retried.
@@ -368,39 +199,17 @@ public sealed class EtcdClient : IDisposable
         var retryMode = record is DcsRecord.Initialize or DcsRecord.Sync
             ? EtcdRetryMode.UntilDeadline
             : EtcdRetryMode.Once;
-        return TransactAsync(
-            EtcdChannelKind.Bulk,
-            _keys.GetPath(record),
-            transaction,
-            retryMode,
-            isApplied,
-            deadline,
-            cancellationToken
-        );
+        return TransactAsync(EtcdChannelKind.Bulk, _keys.GetPath(record), transaction, retryMode, isApplied, call);
     }
 
     private async Task<EtcdWriteResult> ReadBackAsync(
         EtcdChannelKind channelKind,
         string path,
         Func<StoredKey?, bool> isApplied,
-        Instant deadline,
-        CancellationToken cancellationToken
+        DcsCall call
     )
     {
-        var reply = await Connection.RunAsync(
-            channelKind,
-            EtcdRetryMode.UntilDeadline,
-            attempt =>
-                Connection.CallAsync(
-                    channelKind,
-                    EtcdMethods.Range,
-                    EtcdRequests.Read(path),
-                    attempt,
-                    cancellationToken
-                ),
-            deadline,
-            cancellationToken
-        );
+        var reply = await connection.SendAsync(EtcdMethods.Range, EtcdRequests.Read(path), call, channelKind);
         if (reply.Message is not { } range)
         {
             return EtcdWriteResult.Unknown;

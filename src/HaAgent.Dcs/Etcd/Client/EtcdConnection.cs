@@ -17,7 +17,7 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// Sends requests to an etcd cluster. Handles endpoint selection, timeouts, retries and authentication, and rejects
 /// responses from etcd members with a stale Raft term.
 /// </summary>
-internal sealed class EtcdConnection : IDisposable
+internal sealed class EtcdConnection : DcsConnection
 {
     /// <summary>
     /// A timeout counts as a failure of the endpoint only if the call was given at least this much time.
@@ -42,13 +42,11 @@ internal sealed class EtcdConnection : IDisposable
     private static readonly TimeSpan MaxJitter = TimeSpan.FromSeconds(0.8);
 
     private readonly EtcdOptions _options;
-    private readonly TimeProvider _clock;
     private readonly Random _random;
-    private readonly ILogger _log;
     private readonly SrvChannel? _srvChannel;
-    private readonly EtcdOutageReporter _outages;
+    private readonly EtcdOutageDiagnosis _outages;
     private readonly bool _usesSockets;
-    private volatile CacheTiming _timing;
+    private volatile string _lastFailure = "";
 
     /// <summary>Creates the connection. No request is sent yet.</summary>
     /// <param name="connect">Creates the gRPC channel for an address. If null, Grpc.Net.Client is used.</param>
@@ -60,15 +58,12 @@ internal sealed class EtcdConnection : IDisposable
         ILogger log,
         Func<Uri, IGrpcChannel>? connect = null
     )
+        : base(timing, clock, log)
     {
         _options = options;
-        _timing = timing;
-        _clock = clock;
         _random = random;
-        _log = log;
         _usesSockets = connect is null;
-        _outages = new EtcdOutageReporter(() => Now, log);
-        Notices = new DcsNotices(log);
+        _outages = new EtcdOutageDiagnosis(() => Now, log);
         Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
         Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
         if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
@@ -80,14 +75,6 @@ internal sealed class EtcdConnection : IDisposable
 
     public EtcdEndpoints Endpoints { get; }
     public RaftTermTracker TermTracker { get; } = new();
-    public DcsNotices Notices { get; }
-    public RoundTripRecorder RoundTrips { get; } = new();
-
-    public CacheTiming Timing
-    {
-        get => _timing;
-        set => _timing = value;
-    }
 
     /// <summary>
     /// Whether the list of etcd members must be fetched again. Set after an endpoint switch and after all endpoints
@@ -104,10 +91,26 @@ internal sealed class EtcdConnection : IDisposable
     /// <summary>The etcd credentials and the current auth token.</summary>
     public EtcdLogin Login { get; }
 
-    public Instant Now => Instant.Now(_clock);
+    /// <summary>The error message of the last failed operation; empty if none has failed.</summary>
+    public string LastFailure => _lastFailure;
 
     /// <summary>The timeout of one attempt, given <c>retry_timeout</c> and the current number of endpoints.</summary>
-    public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.ServerCount).AttemptTimeout;
+    public TimeSpan AttemptTimeout => AttemptPlan.Create(Timing.RetryTimeout, Endpoints.ServerCount).AttemptTimeout;
+
+    /// <summary>Returns an attempt with the usual timeout, for a request that does not concern the lease.</summary>
+    public EtcdAttempt CreateAttempt(EtcdEndpoint endpoint, CancellationToken cancellationToken) =>
+        new(endpoint, EtcdChannelKind.Bulk, new(Now + AttemptTimeout, cancellationToken));
+
+    /// <summary>Sends a request that is safe to repeat, and retries it until the deadline.</summary>
+    public Task<GrpcReply<TResponse>> SendAsync<TRequest, TResponse>(
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        DcsCall call,
+        EtcdChannelKind channelKind = EtcdChannelKind.Bulk
+    )
+        where TRequest : class
+        where TResponse : class =>
+        RunAsync(channelKind, EtcdRetryMode.UntilDeadline, attempt => CallAsync(method, request, attempt), call);
 
     /// <summary>
     /// Runs an operation. If the retry mode allows, retries the operation until it succeeds, fails with an error that
@@ -122,55 +125,49 @@ internal sealed class EtcdConnection : IDisposable
         EtcdChannelKind channelKind,
         EtcdRetryMode retryMode,
         Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
-        Instant deadline,
-        CancellationToken cancellationToken
+        DcsCall call
     )
         where T : class
     {
         var lastReply = GrpcReply<T>.Failed(NotSentStatus);
-        var backoff = InitialBackoff;
-        while (true)
+        var backoff = new RetryBackoff(InitialBackoff, MaxBackoff) { Delay = InitialBackoff };
+        do
         {
-            var plan = AttemptPlan.Create(Min(_timing.RetryTimeout, deadline - Now), Endpoints.ServerCount);
+            var plan = AttemptPlan.Create(Min(Timing.RetryTimeout, call.Deadline - Now), Endpoints.ServerCount);
             for (var i = 0; i < plan.Attempts; i++)
             {
-                cancellationToken.ThrowIfCancellationRequested();
+                call.Cancellation.ThrowIfCancellationRequested();
                 var started = Now;
-                if (started >= deadline)
+                if (started >= call.Deadline)
                 {
-                    return lastReply;
+                    return Record(lastReply);
                 }
 
-                var attempt = new EtcdAttempt(Endpoints.Current, Instant.Min(started + plan.AttemptTimeout, deadline));
-                var reply = await RunAuthenticatedAsync(channelKind, operation, attempt, cancellationToken);
+                var deadline = Instant.Min(started + plan.AttemptTimeout, call.Deadline);
+                var attempt = new EtcdAttempt(Endpoints.Current, channelKind, call with { Deadline = deadline });
+                var reply = await RunAuthenticatedAsync(operation, attempt);
                 var statusKind = EtcdErrors.Classify(reply.Status);
                 if (statusKind is not (EtcdStatusKind.RetryOtherEndpoint or EtcdStatusKind.RetrySameEndpoint))
                 {
-                    return reply;
+                    return Record(reply);
                 }
 
                 lastReply = reply.Status.IsCausedByClient && !lastReply.Status.IsCausedByClient ? lastReply : reply;
                 if (statusKind == EtcdStatusKind.RetryOtherEndpoint)
                 {
-                    ReportEndpointFailure(attempt.Endpoint, reply.Status, attempt.Deadline - started);
+                    ReportEndpointFailure(attempt.Endpoint, reply.Status, deadline - started);
                 }
 
                 if (retryMode == EtcdRetryMode.Once)
                 {
-                    return reply;
+                    return Record(reply);
                 }
             }
 
             MembersMayHaveChanged = true;
-            var delay = backoff + NextJitter();
-            if (Now + delay >= deadline)
-            {
-                return lastReply;
-            }
+        } while (await backoff.TryWaitAsync(call, Clock, NextJitter()));
 
-            await Task.Delay(delay, _clock, cancellationToken);
-            backoff = Min(backoff * 2, MaxBackoff);
-        }
+        return Record(lastReply);
     }
 
     /// <summary>
@@ -178,10 +175,8 @@ internal sealed class EtcdConnection : IDisposable
     /// once more.
     /// </summary>
     public async Task<GrpcReply<T>> RunAuthenticatedAsync<T>(
-        EtcdChannelKind channelKind,
         Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
+        EtcdAttempt attempt
     )
         where T : class
     {
@@ -209,64 +204,56 @@ internal sealed class EtcdConnection : IDisposable
             return reply;
         }
 
-        var status = await Login.AuthenticateAsync(CreateLoginCalls(channelKind, attempt, cancellationToken));
+        var status = await Login.AuthenticateAsync(CreateLoginCalls(attempt));
         return status.IsOk ? await operation(attempt) : GrpcReply<T>.Failed(status);
     }
 
     /// <summary>Returns the requests that a login needs, bound to the endpoint and deadline of an attempt.</summary>
-    public LoginCalls CreateLoginCalls(
-        EtcdChannelKind channelKind,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    public LoginCalls CreateLoginCalls(EtcdAttempt attempt)
     {
         return new LoginCalls(AuthenticateAsync, CheckPermissionAsync);
 
         Task<GrpcReply<AuthenticateResponse>> AuthenticateAsync(AuthenticateRequest request) =>
-            CallAsync(channelKind, EtcdMethods.Authenticate, request, attempt, token: null, cancellationToken);
+            CallAsync(EtcdMethods.Authenticate, request, attempt, token: null);
 
         async Task<GrpcStatus> CheckPermissionAsync(string token)
         {
             var probe = EtcdRequests.ProbePermissions(_options.Keys, _options.Self);
-            var reply = await CallAsync(channelKind, EtcdMethods.Txn, probe, attempt, token, cancellationToken);
+            var reply = await CallAsync(EtcdMethods.Txn, probe, attempt, token);
             return reply.Status;
         }
     }
 
     /// <summary>Sends one request of an attempt. A response with a stale Raft term is returned as a failure.</summary>
     public Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
-        EtcdChannelKind channelKind,
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
+        EtcdAttempt attempt
     )
         where TRequest : class
-        where TResponse : class => CallAsync(channelKind, method, request, attempt, Login.Token, cancellationToken);
+        where TResponse : class => CallAsync(method, request, attempt, Login.Token);
 
     private async Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
-        EtcdChannelKind channelKind,
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
         EtcdAttempt attempt,
-        string? token,
-        CancellationToken cancellationToken
+        string? token
     )
         where TRequest : class
         where TResponse : class
     {
-        if (attempt.Endpoint.GetChannel(channelKind) is not { } channel)
+        if (attempt.Endpoint.GetChannel(attempt.Channel) is not { } channel)
         {
-            return GrpcReply<TResponse>.Failed(CreateRemovedStatus(attempt.Endpoint));
+            return CreateRemovedStatus(attempt.Endpoint);
         }
 
         var knownTerm = TermTracker.Known;
-        var allowedTime = attempt.Deadline - Now;
+        var allowedTime = attempt.Call.Deadline - Now;
         var reply = await channel.UnaryAsync(
             method,
             request,
             new GrpcCallOptions(allowedTime, token),
-            cancellationToken
+            attempt.Call.Cancellation
         );
         if (reply.Message is not { } response)
         {
@@ -279,15 +266,10 @@ internal sealed class EtcdConnection : IDisposable
             }
 
             var isCausedByClient = reply.Status.IsCausedByClient || !IsEndpointFault(reply.Status, allowedTime);
-            return GrpcReply<TResponse>.Failed(
-                reply.Status.WithEndpoint(attempt.Endpoint) with
-                {
-                    IsCausedByClient = isCausedByClient,
-                }
-            );
+            return reply.Status.WithEndpoint(attempt.Endpoint) with { IsCausedByClient = isCausedByClient };
         }
 
-        RoundTrips.Add(allowedTime - (attempt.Deadline - Now));
+        RoundTrips.Add(allowedTime - (attempt.Call.Deadline - Now));
 
         // Skip the Raft term check for a login. A token from a lagging etcd member is harmless. After a restore of
         // etcd, the term is lower, so the check would reject every login, and the read that detects the restore could
@@ -300,7 +282,7 @@ internal sealed class EtcdConnection : IDisposable
         var isLinearizableRead = request is RangeRequest { Serializable: false };
         if (TermTracker.CheckHeader(method.GetHeader(response), knownTerm, isLinearizableRead) is { } rejection)
         {
-            return GrpcReply<TResponse>.Failed(rejection.WithEndpoint(attempt.Endpoint));
+            return rejection.WithEndpoint(attempt.Endpoint);
         }
 
         if (isLinearizableRead)
@@ -312,21 +294,17 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>Opens a watch.</summary>
-    public async Task<GrpcReply<IWatchStream>> WatchAsync(
-        WatchRequest request,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, EtcdAttempt attempt)
     {
-        if (attempt.Endpoint.GetChannel(EtcdChannelKind.Bulk) is not { } channel)
+        if (attempt.Endpoint.GetChannel(attempt.Channel) is not { } channel)
         {
-            return GrpcReply<IWatchStream>.Failed(CreateRemovedStatus(attempt.Endpoint));
+            return CreateRemovedStatus(attempt.Endpoint);
         }
 
         var reply = await channel.WatchAsync(
             request,
-            new GrpcCallOptions(attempt.Deadline - Now, Login.Token),
-            cancellationToken
+            new GrpcCallOptions(attempt.Call.Deadline - Now, Login.Token),
+            attempt.Call.Cancellation
         );
         return reply.IsOk ? reply : GrpcReply<IWatchStream>.Failed(reply.Status.WithEndpoint(attempt.Endpoint));
     }
@@ -357,10 +335,10 @@ internal sealed class EtcdConnection : IDisposable
         // Discard the auth token, because it may be the cause of the failure. A token contains a Raft index, and a
         // restored etcd blocks any request with that token until its Raft log reaches that index.
         Login.ForgetToken();
-        if (Endpoints.TrySwitchFrom(endpoint, avoidFailedSince: Now - _timing.RetryTimeout))
+        if (Endpoints.TrySwitchFrom(endpoint, avoidFailedSince: Now - Timing.RetryTimeout))
         {
             MembersMayHaveChanged = true;
-            DcsLog.EndpointSwitched(_log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());
+            DcsLog.EndpointSwitched(Log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());
         }
     }
 
@@ -369,6 +347,15 @@ internal sealed class EtcdConnection : IDisposable
     /// </summary>
     public void RecordOutageEvidence(EtcdEndpoint endpoint, GrpcStatus status) =>
         _outages.RecordFailure(endpoint.ToString(), status, Endpoints.ServerCount);
+
+    /// <summary>Updates <see cref="LastFailure"/>. A failure that the client caused replaces no earlier one.</summary>
+    public void RecordStatus(GrpcStatus status)
+    {
+        if (!status.IsOk && (!status.IsCausedByClient || _lastFailure.Length == 0))
+        {
+            _lastFailure = status.ToString();
+        }
+    }
 
     /// <summary>Resolves all endpoints in the background, because DNS may fail before they are needed.</summary>
     public void PrefetchAddresses()
@@ -379,7 +366,14 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
-    public void Dispose() => Endpoints.Dispose();
+    public override void Dispose() => Endpoints.Dispose();
+
+    private GrpcReply<T> Record<T>(GrpcReply<T> reply)
+        where T : class
+    {
+        RecordStatus(reply.Status);
+        return reply;
+    }
 
     /// <summary>etcd takes the user from the certificate with which the connection was opened.</summary>
     private bool IsFormerUserRefused(IGrpcChannel channel, GrpcStatus status) =>
@@ -389,7 +383,7 @@ internal sealed class EtcdConnection : IDisposable
 
     private bool IsEndpointFault(GrpcStatus status, TimeSpan allowedTime)
     {
-        var isLeaseShort = _timing.Ttl < TimingLimits.PatroniMinimums.Ttl;
+        var isLeaseShort = Timing.Ttl < TimingLimits.PatroniMinimums.Ttl;
         return status.Origin != GrpcOrigin.Deadline
             || allowedTime >= (isLeaseShort ? MinConclusiveTimeoutOfShortLease : MinConclusiveTimeout);
     }
@@ -417,7 +411,7 @@ internal sealed class EtcdConnection : IDisposable
 
         var timeout = AttemptTimeout / 2;
         var connectTimeout = timeout > TimeSpan.FromSeconds(1) ? timeout : TimeSpan.FromSeconds(1);
-        return new GrpcNetChannel(address, DcsHttpHandler.Create(connectTimeout, _options.Tls), _clock)
+        return new GrpcNetChannel(address, DcsHttpHandler.Create(connectTimeout, _options.Tls), Clock)
         {
             ClientSubject = _options.Tls?.ClientCertificate?.Subject,
         };

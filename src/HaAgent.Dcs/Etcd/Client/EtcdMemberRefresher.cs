@@ -1,14 +1,12 @@
 using Etcdserverpb;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>Periodically updates the endpoints from etcd's member list, and checks the etcd version once.</summary>
-internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log)
+internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 {
     private static readonly TimeSpan FirstRefreshInterval = TimeSpan.FromSeconds(300);
 
@@ -21,29 +19,23 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
     /// <c>ttl</c>, and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
     /// the etcd version, unless that has been done. If a request fails, the next call retries it.
     /// </summary>
-    public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    public async Task RefreshIfDueAsync(EtcdAttempt attempt)
     {
         if (connection.DiscoversMembers && (connection.MembersMayHaveChanged || connection.Now >= _nextRefreshAt))
         {
-            await RefreshAsync(attempt, cancellationToken);
+            await RefreshAsync(attempt);
         }
 
         connection.PrefetchAddresses();
         if (!_isVersionChecked)
         {
-            await CheckVersionAsync(attempt, cancellationToken);
+            await CheckVersionAsync(attempt);
         }
     }
 
-    private async Task RefreshAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    private async Task RefreshAsync(EtcdAttempt attempt)
     {
-        var reply = await connection.CallAsync(
-            EtcdChannelKind.Bulk,
-            EtcdMethods.MemberList,
-            new MemberListRequest(),
-            attempt,
-            cancellationToken
-        );
+        var reply = await connection.CallAsync(EtcdMethods.MemberList, new MemberListRequest(), attempt);
         if (reply.Message is not { } list)
         {
             return;
@@ -71,19 +63,13 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
         if (members != _loggedMembers)
         {
             _loggedMembers = members;
-            DcsLog.MembersDiscovered(log, members);
+            DcsLog.MembersDiscovered(connection.Log, members);
         }
     }
 
-    private async Task CheckVersionAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    private async Task CheckVersionAsync(EtcdAttempt attempt)
     {
-        var reply = await connection.CallAsync(
-            EtcdChannelKind.Bulk,
-            EtcdMethods.Status,
-            new StatusRequest(),
-            attempt,
-            cancellationToken
-        );
+        var reply = await connection.CallAsync(EtcdMethods.Status, new StatusRequest(), attempt);
         if (reply.Message is not { } status)
         {
             return;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 
 namespace HaAgent.Dcs.Etcd.Discovery;
@@ -76,21 +77,16 @@ internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimePro
         CancellationToken cancellationToken
     )
     {
-        using var http = new HttpClient(DcsHttpHandler.Create(MemberListTimeout, options.Tls))
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
+        using var http = DcsHttpHandler.Create(MemberListTimeout, options.Tls).ToClient(MaxResponseBytes);
         var lastError = "";
         foreach (var peer in peers)
         {
             await HostResolver.Shared.PrepareAsync(peer, cancellationToken).ConfigureAwait(false);
-            using var deadline = new CancellationTokenSource(MemberListTimeout, clock);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+            using var deadline = new TimeoutScope(MemberListTimeout, clock, cancellationToken);
             try
             {
                 using var document = JsonDocument.Parse(
-                    await http.GetStringAsync(new Uri(peer, "/members"), linked.Token).ConfigureAwait(false)
+                    await http.GetStringAsync(new Uri(peer, "/members"), deadline.Token).ConfigureAwait(false)
                 );
                 var urls = document
                     .RootElement.EnumerateArray()

@@ -117,7 +117,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
             DcsHttpHandler.Create(Timeout, options.Tls),
             clock
         ));
-        var attempt = new EtcdAttempt(endpoint, connection.Now + Timeout);
+        var attempt = new EtcdAttempt(endpoint, EtcdChannelKind.Bulk, new(connection.Now + Timeout, cancellationToken));
         var expiry = ServerCertificateProbe.GetExpiryAsync(url, options.Tls?.CreateOptions(), clock);
 
         // The read comes last, because it uses up the deadline if there is no quorum.
@@ -133,12 +133,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         )
             where TRequest : class
             where TResponse : class =>
-            connection.RunAuthenticatedAsync(
-                EtcdChannelKind.Bulk,
-                _ => connection.CallAsync(EtcdChannelKind.Bulk, method, request, attempt, cancellationToken),
-                attempt,
-                cancellationToken
-            );
+            connection.RunAuthenticatedAsync(_ => connection.CallAsync(method, request, attempt), attempt);
     }
 
     private sealed record EndpointProbe(

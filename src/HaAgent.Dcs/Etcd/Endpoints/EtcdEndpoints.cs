@@ -13,9 +13,9 @@ internal sealed class EtcdEndpoints : IDisposable
     private readonly Random _random;
     private readonly Dictionary<Uri, EtcdEndpoint> _endpointsByAddress = [];
     private ImmutableArray<Uri> _addresses;
-    private EtcdEndpoint _current;
+    private volatile EtcdEndpoint _current;
     private CancellationTokenSource _switchSource = new();
-    private int _serverCount;
+    private volatile int _serverCount;
 
     public EtcdEndpoints(ImmutableArray<Uri> configured, Func<Uri, IGrpcChannel> connect, Random random)
     {
@@ -31,16 +31,7 @@ internal sealed class EtcdEndpoints : IDisposable
     /// The endpoint that new calls use. It changes when a call to it fails, and when an SRV lookup replaces the
     /// <c>srv://</c> placeholder.
     /// </summary>
-    public EtcdEndpoint Current
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _current;
-            }
-        }
-    }
+    public EtcdEndpoint Current => _current;
 
     /// <summary>All addresses that are known, in the order in which they are tried.</summary>
     public ImmutableArray<Uri> All
@@ -57,16 +48,7 @@ internal sealed class EtcdEndpoints : IDisposable
     /// <summary>
     /// The number of distinct etcd servers. The time budget of an operation is divided among this many servers.
     /// </summary>
-    public int ServerCount
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _serverCount;
-            }
-        }
-    }
+    public int ServerCount => _serverCount;
 
     /// <summary>
     /// Returns the current endpoint, and a token that is canceled when <see cref="TrySwitchFrom"/> switches to another

@@ -8,10 +8,10 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd.Locking;
@@ -25,17 +25,17 @@ namespace HaAgent.Dcs.Etcd.Locking;
 /// process's lease. No other process can have written such a key.
 /// </remarks>
 internal sealed class EtcdLeaderLock(
+    EtcdConnection connection,
     EtcdClient client,
     EtcdLease lease,
     KeyCacheRefresher refresher,
     EtcdOptions options,
-    ILogger log
+    MemberNameOwnership ownership
 )
 {
     /// <summary>Before the lock is acquired, the lease is renewed if its last renewal is older than this.</summary>
     private static readonly TimeSpan MaxRenewalAge = TimeSpan.FromSeconds(1);
 
-    private readonly EtcdConnection _connection = client.Connection;
     private readonly KeyCache _cache = refresher.Cache;
     private readonly DcsKeys _keys = options.Keys;
     private readonly NodeName _self = options.Self;
@@ -53,32 +53,22 @@ internal sealed class EtcdLeaderLock(
     /// </summary>
     public LeaderTenure? Tenure => _tenure;
 
-    public MemberNameOwnership Ownership { get; } = new(refresher.Cache);
-
-    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken)
+    public Task<LeaseResult> AcquireAsync(DcsCall call)
     {
         var (status, failsafe) = (GetCachedRevision(DcsRecord.Status), GetCachedRevision(DcsRecord.Failsafe));
-        return StartTenureAsync(
-            id => EtcdRequests.Acquire(_keys.LeaderPath, _self.Value, id, status, failsafe),
-            deadline,
-            cancellationToken
-        );
+        return StartTenureAsync(id => EtcdRequests.Acquire(_keys.LeaderPath, _self.Value, id, status, failsafe), call);
 
         (string, long) GetCachedRevision(DcsRecord record) =>
             (_keys.GetPath(record), _cache.Find(DcsKeys.GetName(record))?.ModRevision ?? 0);
     }
 
-    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        StartTenureAsync(id => EtcdRequests.Set(_keys.LeaderPath, _self.Value, id), deadline, cancellationToken);
+    public Task<LeaseResult> ForceAcquireAsync(DcsCall call) =>
+        StartTenureAsync(id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, lease: id), call);
 
-    public Task<LeaseResult> ReclaimAsync(
-        DcsVersion expectedVersion,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expectedVersion, DcsCall call)
     {
         var cached = _cache.Find(DcsKeys.Leader);
-        if (Ownership.IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
+        if (ownership.IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
         {
             return Task.FromResult(
                 LeaseResult.Unknown("the leader key may belong to another agent with the same name")
@@ -86,14 +76,13 @@ internal sealed class EtcdLeaderLock(
         }
 
         return StartTenureAsync(
-            id => EtcdRequests.SetIfModRevision(_keys.LeaderPath, _self.Value, expectedVersion.ToNumber(), id),
-            deadline,
-            cancellationToken
+            id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, expectedVersion.ToNumber(), id),
+            call
         );
     }
 
-    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        RunAsync(attempt => RenewOnceAsync(mayCreate, attempt, cancellationToken), deadline, cancellationToken);
+    public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
+        RunAsync(attempt => RenewOnceAsync(mayCreate, attempt), call);
 
     /// <summary>
     /// Deletes the leader key, provided that the key still contains this node's name and cannot belong to another agent
@@ -104,7 +93,7 @@ internal sealed class EtcdLeaderLock(
     /// is unknown, this process abandons its lease. A delayed request then cannot delete a key that this process
     /// acquires later with a new lease.
     /// </remarks>
-    public async Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken)
+    public async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         (_createRevision, _tenure) = (null, null);
         using var ownWrite = _cache.BeginOwnWrite(DcsKeys.Leader, value: null);
@@ -116,8 +105,7 @@ internal sealed class EtcdLeaderLock(
 
         var write = await DeleteLeaderKeyAsync(
             HasOwnName(cached) ? cached.Lease.ToNumber() : lease.Current?.Id ?? 0,
-            deadline,
-            cancellationToken
+            call
         );
         if (write.Outcome == WriteOutcome.Conflict && HasOwnName(write.Key))
         {
@@ -127,7 +115,7 @@ internal sealed class EtcdLeaderLock(
             }
 
             // The key has moved to another lease since it was cached, so repeat the deletion with that lease.
-            write = await DeleteLeaderKeyAsync(write.Key.Lease.ToNumber(), deadline, cancellationToken);
+            write = await DeleteLeaderKeyAsync(write.Key.Lease.ToNumber(), call);
         }
 
         if (write.Outcome is WriteOutcome.Unknown or WriteOutcome.Denied || HasOwnName(write.Key))
@@ -139,11 +127,7 @@ internal sealed class EtcdLeaderLock(
         return write.Outcome;
     }
 
-    private async Task<EtcdWriteResult> DeleteLeaderKeyAsync(
-        long leaseId,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    private async Task<EtcdWriteResult> DeleteLeaderKeyAsync(long leaseId, DcsCall call)
     {
         var write = await client.TransactAsync(
             EtcdChannelKind.Lease,
@@ -151,8 +135,7 @@ internal sealed class EtcdLeaderLock(
             EtcdRequests.DeleteIfValueAndLease(_keys.LeaderPath, _self.Value, leaseId),
             EtcdRetryMode.UntilDeadline,
             key => !HasOwnName(key),
-            deadline,
-            cancellationToken
+            call
         );
         if (write.Revision > 0)
         {
@@ -166,25 +149,14 @@ internal sealed class EtcdLeaderLock(
 
     /// <summary>Returns whether a key with this node's name may be attached to the lease of another agent.</summary>
     private bool MayBelongToOtherAgent(StoredKey key) =>
-        Ownership.MayBelongToOtherAgent(key.Lease, _connection.TermTracker.Epoch);
+        ownership.MayBelongToOtherAgent(key.Lease, connection.TermTracker.Epoch);
 
-    private async Task<LeaseResult> RunAsync(
-        Func<EtcdAttempt, Task<GrpcReply<LeaseResult>>> operation,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    private async Task<LeaseResult> RunAsync(Func<EtcdAttempt, Task<GrpcReply<LeaseResult>>> operation, DcsCall call)
     {
         using var ownWrite = _cache.BeginOwnWrite(DcsKeys.Leader, _self.Value);
-        var reply = await _connection.RunAsync(
-            EtcdChannelKind.Lease,
-            EtcdRetryMode.UntilDeadline,
-            operation,
-            deadline,
-            cancellationToken
-        );
+        var reply = await connection.RunAsync(EtcdChannelKind.Lease, EtcdRetryMode.UntilDeadline, operation, call);
         if (reply.Message is not { } result)
         {
-            client.RecordFailure(reply.Status);
             return LeaseResult.Unknown(reply.Status.ToString());
         }
 
@@ -196,24 +168,20 @@ internal sealed class EtcdLeaderLock(
         return result;
     }
 
-    private async Task<GrpcReply<LeaseResult>> RenewOnceAsync(
-        bool mayCreate,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    private async Task<GrpcReply<LeaseResult>> RenewOnceAsync(bool mayCreate, EtcdAttempt attempt)
     {
-        var renewed = await lease.RenewOrGrantAsync(attempt, cancellationToken);
+        var renewed = await lease.RenewOrGrantAsync(attempt);
         if (renewed.Message is not { } current)
         {
-            return GrpcReply<LeaseResult>.Failed(renewed.Status);
+            return renewed.Status;
         }
 
         // This linearizable read starts after the keepalive response. If the read and the keepalive have the same Raft
         // term, the etcd member that renewed the lease was not a deposed etcd leader.
-        var reply = await refresher.RefreshAsync(EtcdChannelKind.Lease, attempt, cancellationToken);
+        var reply = await refresher.RefreshAsync(attempt);
         if (reply.Message is not { } read)
         {
-            return GrpcReply<LeaseResult>.Failed(reply.Status);
+            return reply.Status;
         }
 
         var key = read.Find(DcsKeys.Leader);
@@ -222,8 +190,7 @@ internal sealed class EtcdLeaderLock(
             return await PutLeaderKeyAsync(
                 current,
                 id => EtcdRequests.Create(_keys.LeaderPath, _self.Value, id),
-                attempt,
-                cancellationToken
+                attempt
             );
         }
 
@@ -234,10 +201,10 @@ internal sealed class EtcdLeaderLock(
 
         if (MayBelongToOtherAgent(key))
         {
-            return GrpcReply<LeaseResult>.Success(Ownership.DescribeOtherAgent($"lease {key.Lease}"));
+            return ownership.DescribeOtherAgent($"lease {key.Lease}");
         }
 
-        DcsLog.MovingLeaderKey(log, key.Lease.ToNumber(), current.Id);
+        DcsLog.MovingLeaderKey(connection.Log, key.Lease.ToNumber(), current.Id);
         return await PutLeaderKeyAsync(
             current,
             id =>
@@ -248,31 +215,25 @@ internal sealed class EtcdLeaderLock(
                     _createRevision,
                     mayCreate: mayCreate && _createRevision is null
                 ),
-            attempt,
-            cancellationToken
+            attempt
         );
     }
 
     /// <summary>
     /// Forgets any earlier ownership of the lock, and writes the leader key with the given transaction.
     /// </summary>
-    private Task<LeaseResult> StartTenureAsync(
-        Func<long, TxnRequest> buildTransaction,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
+    private Task<LeaseResult> StartTenureAsync(Func<long, TxnRequest> buildTransaction, DcsCall call)
     {
         (_createRevision, _tenure) = (null, null);
         return RunAsync(
             async attempt =>
             {
-                var fresh = await lease.EnsureFreshAsync(MaxRenewalAge, attempt, cancellationToken);
+                var fresh = await lease.EnsureFreshAsync(MaxRenewalAge, attempt);
                 return fresh.Message is { } current
-                    ? await PutLeaderKeyAsync(current, buildTransaction, attempt, cancellationToken)
+                    ? await PutLeaderKeyAsync(current, buildTransaction, attempt)
                     : GrpcReply<LeaseResult>.Failed(fresh.Status);
             },
-            deadline,
-            cancellationToken
+            call
         );
     }
 
@@ -280,23 +241,16 @@ internal sealed class EtcdLeaderLock(
     private async Task<GrpcReply<LeaseResult>> PutLeaderKeyAsync(
         EtcdLeaseState current,
         Func<long, TxnRequest> buildTransaction,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
+        EtcdAttempt attempt
     )
     {
-        if (Ownership.IsNameUnverified)
+        if (ownership.IsNameUnverified)
         {
-            return GrpcReply<LeaseResult>.Success(LeaseResult.Unknown("another agent may have the same name"));
+            return LeaseResult.Unknown("another agent may have the same name");
         }
 
-        Ownership.AddOwnLease(current.LeaseId);
-        var reply = await _connection.CallAsync(
-            EtcdChannelKind.Lease,
-            EtcdMethods.Txn,
-            buildTransaction(current.Id),
-            attempt,
-            cancellationToken
-        );
+        ownership.AddOwnLease(current.LeaseId);
+        var reply = await connection.CallAsync(EtcdMethods.Txn, buildTransaction(current.Id), attempt);
         if (reply.Message is { } response)
         {
             var key = UpdateCache(EtcdRequests.GetResultingKey(response), response.Header);
@@ -310,12 +264,12 @@ internal sealed class EtcdLeaderLock(
 
         if (EtcdErrors.Classify(reply.Status) != EtcdStatusKind.LeaseNotFound)
         {
-            return GrpcReply<LeaseResult>.Failed(reply.Status);
+            return reply.Status;
         }
 
         // The lease expired after its last renewal, so nothing was written. The next attempt gets a new lease.
         lease.Forget(current.Id);
-        return GrpcReply<LeaseResult>.Failed(GrpcStatus.Unconfirmed($"lease {current.Id:x} no longer exists"));
+        return GrpcStatus.Unconfirmed($"lease {current.Id:x} no longer exists");
     }
 
     /// <summary>
@@ -326,25 +280,25 @@ internal sealed class EtcdLeaderLock(
     {
         if (header.ClusterId != current.ClusterId)
         {
-            return Unconfirmed(
+            return GrpcStatus.Unconfirmed(
                 $"etcd cluster {header.ClusterId:x} responded, but the lease is from cluster {current.ClusterId:x}"
             );
         }
 
-        if (current.Epoch != _connection.TermTracker.Epoch)
+        if (current.Epoch != connection.TermTracker.Epoch)
         {
-            return Unconfirmed("etcd was replaced or restored after the lease was renewed");
+            return GrpcStatus.Unconfirmed("etcd was replaced or restored after the lease was renewed");
         }
 
         if (key is null)
         {
             var free = LeaseResult.NotHeld("the leader key does not exist") with { IsFree = true };
-            return GrpcReply<LeaseResult>.Success(free);
+            return free;
         }
 
         if (FindMismatch(key, current) is { } mismatch)
         {
-            return GrpcReply<LeaseResult>.Success(LeaseResult.NotHeld(mismatch));
+            return LeaseResult.NotHeld(mismatch);
         }
 
         // The keepalive response and the response with the key must have the same Raft term. If etcd held an election
@@ -352,20 +306,18 @@ internal sealed class EtcdLeaderLock(
         // one TTL after that election, which can be earlier than one TTL after the keepalive.
         if (header.RaftTerm != current.RaftTerm)
         {
-            return Unconfirmed(
+            return GrpcStatus.Unconfirmed(
                 $"the lease was renewed in Raft term {current.RaftTerm}, but the key was read in term {header.RaftTerm}"
             );
         }
 
         _createRevision = key.CreateRevision;
         _tenure = new LeaderTenure(current.Id, key.CreateRevision);
-        Ownership.RecordHeld(_connection.TermTracker.Epoch);
-        return GrpcReply<LeaseResult>.Success(
-            new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
-            {
-                LeaseId = current.LeaseId,
-            }
-        );
+        ownership.RecordHeld(connection.TermTracker.Epoch);
+        return new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
+        {
+            LeaseId = current.LeaseId,
+        };
     }
 
     /// <summary>Returns why the leader key does not belong to this process, or null if it does.</summary>
@@ -385,9 +337,6 @@ internal sealed class EtcdLeaderLock(
             ? "the leader key was deleted and created again"
             : null;
     }
-
-    private static GrpcReply<LeaseResult> Unconfirmed(string reason) =>
-        GrpcReply<LeaseResult>.Failed(GrpcStatus.Unconfirmed(reason));
 
     private StoredKey? UpdateCache(KeyValue? key, ResponseHeader header)
     {

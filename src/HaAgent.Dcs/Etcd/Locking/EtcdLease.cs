@@ -1,12 +1,10 @@
 using System.Globalization;
 using Etcdserverpb;
 using HaAgent.Dcs.Etcd.Client;
-using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Locking;
 
@@ -47,7 +45,7 @@ internal sealed record EtcdLeaseState(
 /// Each keepalive uses its own gRPC stream with one request and one response, so a response cannot be matched to the
 /// wrong request. The stream is reset when the request times out, so a late response is discarded.
 /// </remarks>
-internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
+internal sealed class EtcdLease(EtcdConnection connection)
 {
     private volatile EtcdLeaseState? _current;
 
@@ -57,25 +55,19 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     /// <summary>
     /// Renews the lease. Gets a new lease instead if there is none, the lease has expired, or <c>ttl</c> has changed.
     /// </summary>
-    public Task<GrpcReply<EtcdLeaseState>> RenewOrGrantAsync(
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    ) => EnsureFreshAsync(maxAge: TimeSpan.Zero, attempt, cancellationToken);
+    public Task<GrpcReply<EtcdLeaseState>> RenewOrGrantAsync(EtcdAttempt attempt) =>
+        EnsureFreshAsync(maxAge: TimeSpan.Zero, attempt);
 
     /// <summary>
     /// Like <see cref="RenewOrGrantAsync"/>, but skips the renewal if the last one was at most
     /// <paramref name="maxAge"/> ago and etcd has had no election or restore since then.
     /// </summary>
-    public async Task<GrpcReply<EtcdLeaseState>> EnsureFreshAsync(
-        TimeSpan maxAge,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    public async Task<GrpcReply<EtcdLeaseState>> EnsureFreshAsync(TimeSpan maxAge, EtcdAttempt attempt)
     {
         var lease = _current;
         if (lease is null || lease.RequestedTtl != connection.Timing.Ttl)
         {
-            return await GrantAsync(lease, attempt, cancellationToken);
+            return await GrantAsync(lease, attempt);
         }
 
         if (lease.Epoch != connection.TermTracker.Epoch)
@@ -91,17 +83,17 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             && lease.RaftTerm == connection.TermTracker.Term
         )
         {
-            return GrpcReply<EtcdLeaseState>.Success(lease);
+            return lease;
         }
 
-        var reply = await KeepAliveAsync(lease, attempt, cancellationToken);
+        var reply = await KeepAliveAsync(lease, attempt);
         if (reply.Message is not { HasExpired: true })
         {
             return reply;
         }
 
         Forget(lease.Id);
-        return await GrantAsync(previous: null, attempt, cancellationToken);
+        return await GrantAsync(previous: null, attempt);
     }
 
     /// <summary>Discards a lease that etcd has reported as not found.</summary>
@@ -110,7 +102,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         if (_current is { } lease && lease.Id == id)
         {
             _current = null;
-            DcsLog.LeaseNotFound(log, id);
+            DcsLog.LeaseNotFound(connection.Log, id);
         }
     }
 
@@ -124,26 +116,16 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     /// end up with the same lease; otherwise the leader key could be attached to one lease while the other lease is
     /// renewed.
     /// </remarks>
-    private async Task<GrpcReply<EtcdLeaseState>> GrantAsync(
-        EtcdLeaseState? previous,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    private async Task<GrpcReply<EtcdLeaseState>> GrantAsync(EtcdLeaseState? previous, EtcdAttempt attempt)
     {
         var requestedTtl = connection.Timing.Ttl;
         var sentAt = connection.Now;
         var epoch = connection.TermTracker.Epoch;
         var request = new LeaseGrantRequest { TTL = (long)Math.Ceiling(requestedTtl.TotalSeconds) };
-        var reply = await connection.CallAsync(
-            EtcdChannelKind.Lease,
-            EtcdMethods.LeaseGrant,
-            request,
-            attempt,
-            cancellationToken
-        );
+        var reply = await connection.CallAsync(EtcdMethods.LeaseGrant, request, attempt);
         if (reply.Message is not { } granted)
         {
-            return GrpcReply<EtcdLeaseState>.Failed(reply.Status);
+            return reply.Status;
         }
 
         var grantedTtl = TimeSpan.FromSeconds(granted.TTL);
@@ -157,7 +139,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             );
         }
 
-        DcsLog.LeaseGranted(log, granted.ID, grantedTtl.TotalSeconds);
+        DcsLog.LeaseGranted(connection.Log, granted.ID, grantedTtl.TotalSeconds);
         var lease = new EtcdLeaseState(
             granted.ID,
             requestedTtl,
@@ -172,35 +154,25 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         var stored = Interlocked.CompareExchange(ref _current, lease, previous);
         if (ReferenceEquals(stored, previous))
         {
-            return GrpcReply<EtcdLeaseState>.Success(lease);
+            return lease;
         }
 
         if (stored?.RequestedTtl == connection.Timing.Ttl)
         {
             // A concurrent call has already stored a suitable lease. The lease granted here expires unused.
-            return GrpcReply<EtcdLeaseState>.Success(stored);
+            return stored;
         }
 
         _current = lease;
-        return GrpcReply<EtcdLeaseState>.Success(lease);
+        return lease;
     }
 
-    private async Task<GrpcReply<EtcdLeaseState>> KeepAliveAsync(
-        EtcdLeaseState lease,
-        EtcdAttempt attempt,
-        CancellationToken cancellationToken
-    )
+    private async Task<GrpcReply<EtcdLeaseState>> KeepAliveAsync(EtcdLeaseState lease, EtcdAttempt attempt)
     {
         var sentAt = connection.Now;
         var epoch = connection.TermTracker.Epoch;
         var request = new LeaseKeepAliveRequest { ID = lease.Id };
-        var reply = await connection.CallAsync(
-            EtcdChannelKind.Lease,
-            EtcdMethods.LeaseKeepAlive,
-            request,
-            attempt,
-            cancellationToken
-        );
+        var reply = await connection.CallAsync(EtcdMethods.LeaseKeepAlive, request, attempt);
         if (reply.Message is not { } response)
         {
             // etcd reports an unknown lease either with a TTL of zero or with the status NotFound.
@@ -211,16 +183,14 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (response.ID != lease.Id)
         {
-            return GrpcReply<EtcdLeaseState>.Failed(
-                GrpcStatus.Unconfirmed($"the keepalive response is for lease {response.ID:x}, not for {lease.Id:x}")
-            );
+            return GrpcStatus.Unconfirmed($"the keepalive response is for lease {response.ID:x}, not for {lease.Id:x}");
         }
 
         if (response.Header.ClusterId != lease.ClusterId)
         {
             // Another etcd cluster responded. Treat the lease as expired, even if that cluster has restored the lease
             // from a snapshot.
-            return GrpcReply<EtcdLeaseState>.Success(lease with { GuaranteedTtl = TimeSpan.Zero });
+            return lease with { GuaranteedTtl = TimeSpan.Zero };
         }
 
         var renewed = lease with
@@ -235,7 +205,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             Interlocked.CompareExchange(ref _current, renewed, lease);
         }
 
-        return GrpcReply<EtcdLeaseState>.Success(renewed);
+        return renewed;
     }
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;

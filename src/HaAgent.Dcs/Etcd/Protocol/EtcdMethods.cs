@@ -25,11 +25,6 @@ internal static class EtcdMethods
         response => response.Header
     );
 
-    public static readonly GrpcMethod<PutRequest, PutResponse> Put = new(
-        (invoker, request, options) => new KV.KVClient(invoker).PutAsync(request, options),
-        response => response.Header
-    );
-
     public static readonly GrpcMethod<DeleteRangeRequest, DeleteRangeResponse> DeleteRange = new(
         (invoker, request, options) => new KV.KVClient(invoker).DeleteRangeAsync(request, options),
         response => response.Header

@@ -77,44 +77,23 @@ internal static class EtcdRequests
             [ReadOp(path)]
         );
 
-    /// <summary>Writes a key unconditionally.</summary>
-    public static TxnRequest Set(string path, string value, long lease) =>
-        Transaction([], [PutOp(path, value, lease), ReadOp(path)], []);
-
-    /// <summary>
-    /// Writes a key, provided that it has the given revision. Revision 0 means that the key is absent.
-    /// </summary>
-    public static TxnRequest SetIfModRevision(string path, string value, long modRevision, long lease = 0) =>
-        Transaction([HasModRevision(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
-
-    /// <summary>
-    /// Writes or deletes a key, provided that the key has the expected revision and the leader key still belongs to
-    /// <paramref name="tenure"/>.
-    /// </summary>
-    /// <param name="value">The new value, or null to delete the key.</param>
-    /// <param name="modRevision">The expected revision; 0 means that the key is absent.</param>
-    /// <remarks>
-    /// The request may reach etcd late, when another leader has already relied on the old value. The conditions on the
-    /// leader key make such a request fail.
-    /// </remarks>
-    public static TxnRequest SetAsLeader(
-        string path,
-        string? value,
-        long modRevision,
-        string leaderPath,
-        string leaderName,
-        LeaderTenure tenure
-    ) =>
+    /// <summary>Writes a key, or deletes it if <paramref name="value"/> is null.</summary>
+    /// <param name="modRevision">The revision that the key must have; 0 if it must be absent, and null for any.</param>
+    public static TxnRequest Write(string path, string? value, long? modRevision = null, long lease = 0) =>
         Transaction(
-            [
-                HasModRevision(path, modRevision),
-                HasValue(leaderPath, leaderName),
-                HasLease(leaderPath, tenure.Lease),
-                HasCreateRevision(leaderPath, tenure.CreateRevision),
-            ],
-            value is null ? [DeleteOp(path)] : [PutOp(path, value, lease: 0), ReadOp(path)],
+            modRevision is { } revision ? [HasModRevision(path, revision)] : [],
+            value is null ? [DeleteOp(path)] : [PutOp(path, value, lease), ReadOp(path)],
             [ReadOp(path)]
         );
+
+    /// <summary>Adds the condition that the leader key is still the one of the given tenure.</summary>
+    public static TxnRequest WhileLeader(this TxnRequest transaction, string path, string name, LeaderTenure tenure)
+    {
+        transaction.Compare.Add(HasValue(path, name));
+        transaction.Compare.Add(HasLease(path, tenure.Lease));
+        transaction.Compare.Add(HasCreateRevision(path, tenure.CreateRevision));
+        return transaction;
+    }
 
     /// <summary>
     /// Attaches the leader key to another lease, provided that the key still contains the member name
@@ -136,12 +115,6 @@ internal static class EtcdRequests
     /// <summary>Deletes a key, provided that it has the given value and lease.</summary>
     public static TxnRequest DeleteIfValueAndLease(string path, string value, long lease) =>
         Transaction([HasValue(path, value), HasLease(path, lease)], [DeleteOp(path)], [ReadOp(path)]);
-
-    public static TxnRequest Delete(string path) => Transaction([], [DeleteOp(path)], []);
-
-    /// <summary>Deletes a key, provided that it has the given revision.</summary>
-    public static TxnRequest DeleteIfModRevision(string path, long modRevision) =>
-        Transaction([HasModRevision(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
 
     /// <summary>
     /// Builds a transaction that tests whether the user may read the cluster's keys and write the leader key. The write

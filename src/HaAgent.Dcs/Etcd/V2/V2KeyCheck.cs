@@ -8,6 +8,7 @@ using Etcdserverpb;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.V2;
 
@@ -101,13 +102,8 @@ internal static class V2KeyCheck
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        using var http = new HttpClient(DcsHttpHandler.Create(timeout, options.Tls))
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
+        using var deadline = new TimeoutScope(timeout, clock, cancellationToken);
+        using var http = DcsHttpHandler.Create(timeout, options.Tls).ToClient(MaxResponseBytes);
         if (options.User is { } user)
         {
             var credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user.Name}:{user.Password}"));
@@ -123,7 +119,7 @@ internal static class V2KeyCheck
         async Task<(string Url, Answer Answer, string Detail)> QueryMemberAsync(ImmutableArray<Uri> urls)
         {
             var queries = urls.Where(options.IsUrlAllowed)
-                .Select(url => QueryUrlAsync(http, new Uri(url, path), linked.Token));
+                .Select(url => QueryUrlAsync(http, new Uri(url, path), deadline.Token));
             var results = await Task.WhenAll(queries).ConfigureAwait(false);
             return results.Length > 0
                 ? results.MinBy(result => result.Answer)

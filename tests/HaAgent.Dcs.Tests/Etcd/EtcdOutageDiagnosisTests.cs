@@ -6,16 +6,16 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
-public class EtcdOutageReporterTests
+public class EtcdOutageDiagnosisTests
 {
     private static readonly GrpcStatus Refused = GrpcStatus.TransportError("Connection refused");
     private static readonly GrpcStatus TimedOut = GrpcStatus.TimedOut("no response");
 
     private readonly MessageCollector _log = new();
-    private readonly EtcdOutageReporter _reporter;
+    private readonly EtcdOutageDiagnosis _reporter;
     private Instant _now;
 
-    public EtcdOutageReporterTests() => _reporter = new(() => _now, _log);
+    public EtcdOutageDiagnosisTests() => _reporter = new(() => _now, _log);
 
     [Fact]
     public void ReportsOnceRemindsRarelyAndReportsEnd()

@@ -1,7 +1,13 @@
+using System.Runtime.CompilerServices;
+
 namespace HaAgent.Dcs.Caching;
 
-internal static class CancellationSourceExtensions
+internal static class SameContextExtensions
 {
+    /// <summary>Awaits a task without throwing, and continues on the current synchronization context.</summary>
+    public static ConfiguredTaskAwaitable IgnoreErrors(this Task task) =>
+        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
     /// <summary>
     /// Cancels the token. If the caller has a synchronization context, such as the agent's event loop, the cancellation
     /// callbacks run synchronously, because all work must stay on the loop thread. Otherwise the callbacks run on the

@@ -1,20 +1,11 @@
 using HaAgent.Dcs.Consul.Options;
-using HaAgent.Model.Values;
+using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Consul.Client;
 
-/// <summary>
-/// Summarizes failed reads as one outage. Logs a message with the cause when the outage starts, a reminder every five
-/// minutes or for a new cause, and a message when the outage ends. Calls must not overlap.
-/// </summary>
-internal sealed class ConsulOutageReporter(ConsulConnection connection)
+/// <summary>Finds the cause of failed reads for the <see cref="OutageReporter"/>. Calls must not overlap.</summary>
+internal sealed class ConsulOutageDiagnosis(ConsulConnection connection)
 {
-    /// <summary>How many different causes of one outage are logged as soon as they appear.</summary>
-    private const int MaxCauses = 4;
-
-    /// <summary>An outage shorter than this, such as one closed connection, is not reported.</summary>
-    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan DiagnosisTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly ConsulError AgentFrozen = new(
@@ -22,52 +13,33 @@ internal sealed class ConsulOutageReporter(ConsulConnection connection)
         "the Consul agent does not respond, so it is frozen, overloaded or cut off; check its process, or restart it"
     );
 
-    private readonly HashSet<ConsulError> _reportedCauses = [];
-    private Instant? _failingSince;
-    private Instant? _reportedAt;
+    private readonly OutageReporter _reporter = new(
+        "Consul",
+        $"Consul at {connection.Address}",
+        () => connection.Now,
+        connection.Log
+    );
 
     /// <summary>Records a failed read, and logs the outage if a message is due.</summary>
     /// <param name="aclToken">The ACL token at the start of the failed read.</param>
     public async Task RecordFailureAsync(ConsulError error, ConsulToken? aclToken, CancellationToken cancellationToken)
     {
-        var since = _failingSince ??= connection.Now;
+        var failedAt = connection.Now;
         if (error.Kind == ConsulErrorKind.TimedOut)
         {
             error = await DiagnoseTimeoutAsync(cancellationToken) ?? error;
         }
 
         // The connection logs a permanent error itself.
-        var call = new ConsulCall(connection.Now + connection.RequestTimeout, cancellationToken);
+        var call = new DcsCall(connection.Now + connection.RequestTimeout, cancellationToken);
         await connection.HandleFailureAsync(error, aclToken, call);
-        var duration = connection.Now - since;
-        if (error.IsPermanent || duration < MinDuration)
+        if (!error.IsPermanent)
         {
-            return;
-        }
-
-        var isNewCause = _reportedCauses.Count < MaxCauses && _reportedCauses.Add(error);
-        if (_reportedAt is null)
-        {
-            _reportedAt = connection.Now;
-            ConsulLog.OutageStarted(connection.Log, connection.Address, error.Message);
-        }
-        else if (isNewCause || connection.Now - _reportedAt >= ConsulConnection.ReminderInterval)
-        {
-            _reportedAt = connection.Now;
-            ConsulLog.OutageContinues(connection.Log, connection.Address, duration.TotalSeconds, error.Message);
+            _reporter.RecordFailure(failedAt, error.Message);
         }
     }
 
-    public void RecordSuccess()
-    {
-        if (_failingSince is { } since && _reportedAt is not null)
-        {
-            ConsulLog.OutageEnded(connection.Log, (connection.Now - since).TotalSeconds);
-        }
-
-        (_failingSince, _reportedAt) = (null, null);
-        _reportedCauses.Clear();
-    }
+    public void RecordSuccess() => _reporter.RecordSuccess();
 
     /// <summary>
     /// Determines which part of Consul has failed. A timeout does not show that, because the Consul agent holds a

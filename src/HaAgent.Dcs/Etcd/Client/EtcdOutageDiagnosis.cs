@@ -1,30 +1,19 @@
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
-/// <summary>
-/// Summarizes the failures of individual etcd requests as one outage. Logs a message with the cause when the outage
-/// starts, a reminder every five minutes, and a message when the outage ends. Thread-safe.
-/// </summary>
-internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
+/// <summary>Finds the cause of failed requests for the <see cref="OutageReporter"/>. Thread-safe.</summary>
+internal sealed class EtcdOutageDiagnosis(Func<Instant> getNow, ILogger log)
 {
-    /// <summary>An outage shorter than this, such as one closed connection, is not reported.</summary>
-    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
-
-    /// <summary>After this time, an outage is reported even if some endpoints have not been tried.</summary>
-    private static readonly TimeSpan MaxReportDelay = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(5);
-
     private readonly Lock _lock = new();
+    private readonly OutageReporter _reporter = new("etcd", "etcd", getNow, log);
 
     /// <summary>The last failure of each endpoint since the last success.</summary>
     private readonly SortedDictionary<string, GrpcStatus> _failures = new(StringComparer.Ordinal);
-    private Instant _failingSince;
-    private Instant? _reportedAt;
 
     /// <summary>Records a failed request, and logs the outage if a report is due.</summary>
     /// <param name="endpointCount">The number of known endpoints.</param>
@@ -37,22 +26,9 @@ internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
 
         lock (_lock)
         {
-            var now = getNow();
-            _failingSince = _failures.Count == 0 ? now : _failingSince;
-            var startsWithEndpoint = status.Message.StartsWith(endpoint, StringComparison.Ordinal);
-            _failures[endpoint] = startsWithEndpoint ? status : status.WithEndpoint(endpoint);
-            var duration = now - _failingSince;
-            var delay = _failures.Count >= endpointCount ? MinDuration : MaxReportDelay;
-            if (_reportedAt is null && duration >= delay)
-            {
-                _reportedAt = now;
-                DcsLog.OutageStarted(log, DescribeCause(), DescribeFailures());
-            }
-            else if (now - _reportedAt >= ReminderInterval)
-            {
-                _reportedAt = now;
-                DcsLog.OutageContinues(log, duration.TotalSeconds, DescribeCause(), DescribeFailures());
-            }
+            _failures[endpoint] = status.NamesEndpoint ? status : status.WithEndpoint(endpoint);
+            var details = $" ({string.Join("; ", _failures.Values)})";
+            _reporter.RecordFailure(getNow(), DescribeCause(), details, _failures.Count < endpointCount);
         }
     }
 
@@ -61,17 +37,10 @@ internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
     {
         lock (_lock)
         {
-            if (_reportedAt is not null)
-            {
-                DcsLog.OutageEnded(log, (getNow() - _failingSince).TotalSeconds);
-            }
-
-            _reportedAt = null;
+            _reporter.RecordSuccess();
             _failures.Clear();
         }
     }
-
-    private string DescribeFailures() => string.Join("; ", _failures.Values);
 
     // Requests to an etcd member that has lost its quorum just time out, so the cause must be inferred from the
     // failures of all endpoints.

@@ -1,0 +1,87 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Dcs.Caching;
+
+/// <summary>The part of an agent's DCS that all backends share: a cache of the keys, kept current by a watch.</summary>
+internal abstract class CachingDcs : IAsyncDisposable
+{
+    private readonly DcsConnection _connection;
+    private readonly CancellationTokenSource _stopSource = new();
+    private Task _watching = Task.CompletedTask;
+
+    protected CachingDcs(DcsConnection connection, KeyCache cache)
+    {
+        _connection = connection;
+        Cache = cache;
+        Ownership = new MemberNameOwnership(cache);
+        cache.Changed += change => Changed?.Invoke(change);
+        connection.Freshness.Changed += () => Changed?.Invoke(DcsChange.Availability);
+    }
+
+    /// <inheritdoc cref="IDcs.Changed"/>
+    public event Action<DcsChange>? Changed;
+
+    /// <summary>The cached state if a read has recently confirmed it; otherwise the reason why none has.</summary>
+    public DcsReading Latest =>
+        _connection.Freshness.ConfirmedAt is { } confirmed && _connection.Freshness.IsFresh(confirmed)
+            ? new DcsReading.Available(Cache.State, confirmed)
+            : new DcsReading.Unavailable(WatchFailure);
+
+    public IReadOnlyList<string> Notices => _connection.Notices.All;
+
+    public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
+
+    public bool IsNameUnverified
+    {
+        get => Ownership.IsNameUnverified;
+        set => Ownership.IsNameUnverified = value;
+    }
+
+    protected KeyCache Cache { get; }
+
+    protected MemberNameOwnership Ownership { get; }
+
+    protected abstract DcsFailure WatchFailure { get; }
+
+    public void InheritLeases(IEnumerable<LeaseId> leases) => Ownership.InheritLeases(leases);
+
+    /// <inheritdoc cref="IDcs.ReadAsync"/>
+    public async Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var confirmed = _connection.Freshness.WaitForSignalAsync();
+            var (latest, timeLeft) = (Latest, deadline - _connection.Now);
+            if (latest is DcsReading.Available || timeLeft <= TimeSpan.Zero)
+            {
+                return latest;
+            }
+
+            try
+            {
+                await confirmed.WaitAsync(timeLeft, _connection.Clock, cancellationToken);
+            }
+            catch (TimeoutException)
+            {
+                return Latest;
+            }
+        }
+    }
+
+    /// <summary>Stops the watch and closes the connection. The lease is left to expire.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (!_stopSource.IsCancellationRequested)
+        {
+            await _stopSource.CancelOnCurrentContextAsync();
+            await _watching.IgnoreErrors();
+            _stopSource.Dispose();
+        }
+
+        _connection.Dispose();
+    }
+
+    protected void StartWatch(Func<CancellationToken, Task> watch, TimeSpan firstDelay) =>
+        _watching = new WatchSupervisor(_connection, firstDelay).RunAsync(watch, _stopSource.Token);
+}
