@@ -16,10 +16,6 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int mlockall(int flags);
 
-    /// <summary>Releases memory that the C library has allocated. See free(3).</summary>
-    [LibraryImport(LibraryName)]
-    public static partial void free(void* memory);
-
     /// <summary>Releases unused native heap memory to the kernel. See malloc_trim(3).</summary>
     [LibraryImport(LibraryName)]
     public static partial int malloc_trim(nuint keep);

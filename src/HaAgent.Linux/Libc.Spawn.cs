@@ -9,15 +9,15 @@ public static unsafe partial class Libc
     public const short POSIX_SPAWN_SETSIGDEF = 0x4;
     public const short POSIX_SPAWN_SETSIGMASK = 0x8;
 
-    /// <summary>Starts an executable. See posix_spawn(3).</summary>
+    /// <summary>Starts an executable. Both arrays must end with null. See posix_spawn(3).</summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int posix_spawn(
         int* pid,
         string path,
         byte* actions,
         byte* attributes,
-        nint* argv,
-        nint* envp
+        string?[] argv,
+        string?[] envp
     );
 
     /// <summary>Initializes a <c>posix_spawnattr_t</c>. See posix_spawnattr_init(3).</summary>

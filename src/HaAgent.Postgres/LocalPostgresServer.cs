@@ -154,13 +154,8 @@ public sealed class LocalPostgresServer : IPostgresServer
         var server = new LocalPostgresServer(
             new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
         );
-        string[] orphans =
-        [
-            .. await OrphanedTools.KillAllAsync(options, clock),
-            .. await server._context.PgCtl.KillMarkedProcessesAsync(),
-            .. await OrphanedTools.KillMarkedAsync(WalArchiveCommands.MarkerVariable, options.DataDirectory, clock),
-        ];
-        foreach (var process in orphans)
+        string[] markers = [PgCtl.MarkerVariable, WalArchiveCommands.MarkerVariable];
+        foreach (var process in await OrphanedTools.KillAllAsync(options, clock, markers))
         {
             PgLog.OrphanedToolKilled(log, process);
         }

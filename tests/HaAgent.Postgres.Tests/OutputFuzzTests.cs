@@ -47,10 +47,6 @@ public class OutputFuzzTests
                         or { RequiredCount: >= 0 }
             );
             _ = PgControlData.Parse($"{tokens[0]}: {tokens[1]}\n{tokens[0]}:{tokens[2]}\n:{tokens[3]}");
-            _ = WalDump.Parse(
-                $"rmgr: {tokens[0]} len: 1, lsn: {tokens[1]}, prev {tokens[2]}, desc: {tokens[3]}",
-                $"invalid record length at {tokens[4]}"
-            );
         });
 
     [Fact]

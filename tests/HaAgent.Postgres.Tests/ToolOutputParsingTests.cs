@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Postgres.Archiving;
-using HaAgent.Postgres.ConfigFiles;
-using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Rewind;
 using HaAgent.Postgres.Wal;
 
@@ -11,35 +10,10 @@ namespace HaAgent.Postgres.Tests;
 public class ToolOutputParsingTests
 {
     [Fact]
-    public void ParsesWalDumpRecordsAndEnd()
-    {
-        var dump = WalDump.Parse(
-            "rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/02000028, prev 0/01FFFFE8, desc: CHECKPOINT_SHUTDOWN redo 0/2000028; tli 1; shutdown\n",
-            "pg_waldump: error: error in WAL record at 0/2000028: invalid record length at 0/20000A0: wanted 24, got 0\n"
-        );
-        var record = Assert.Single(dump.Records);
-        Assert.True(record.IsShutdownCheckpoint);
-        Assert.Equal(
-            ("0/2000028", "0/1FFFFE8", "0/20000A0"),
-            (record.Position.ToString(), record.Previous.ToString(), dump.End.ToString())
-        );
-        Assert.False(WalDump.Parse("", "could not find file").End.IsKnown);
-        Assert.True(
-            WalDump
-                .Parse(
-                    "rmgr: XLOG        len (rec/tot):     24/    24, tx:          0, lsn: 0/01FFFFE8, prev 0/01FFFFB0, desc: SWITCH \n",
-                    ""
-                )
-                .Records[0]
-                .IsSwitch
-        );
-    }
-
-    [Fact]
     public void FindsMissingSegmentInRewindError() =>
         Assert.Equal(
             "00000001000000000000000A",
-            WalArchiveCommands.ParseMissingSegment(
+            ToolMessages.ParseMissingSegment(
                 "pg_rewind: error: could not open file \"/data/a/pg_wal/00000001000000000000000A\": No such file or directory"
             )
         );
@@ -84,7 +58,7 @@ public class ToolOutputParsingTests
     public void FindsParameterNameInEachErrorFormat() =>
         Assert.Equal(
             ["work_mem", "foo", "fsync", "max_connections", "a.1"],
-            ParameterDryRun.ParseParameterNames(
+            ToolMessages.ParseParameterNames(
                 """
                 LOG:  invalid value for parameter "work_mem": "1 parsec"
                 LOG:  unrecognized configuration parameter "foo" in file "/tmp/trial.conf" line 8

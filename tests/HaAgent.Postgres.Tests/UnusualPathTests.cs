@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
@@ -61,7 +60,7 @@ public sealed class UnusualPathTests : IDisposable
         const string Segment = "00000001000000000000000A";
         const string Error = $"pg_rewind: error: could not open file \"/srv/\"main\"/pg_wal/{Segment}\": No such file";
 
-        Assert.Equal(Segment, WalArchiveCommands.ParseMissingSegment(Error));
+        Assert.Equal(Segment, ToolMessages.ParseMissingSegment(Error));
     }
 
     [Theory]

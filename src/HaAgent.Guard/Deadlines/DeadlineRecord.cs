@@ -30,7 +30,6 @@ namespace HaAgent.Guard.Deadlines;
 ///    116      4  protocol version of the guard
 ///    120      8  time of the guard's last check, in nanoseconds
 ///    128      8  deadline field
-///    136      8  PID of the last agent that supports wake-ups
 ///    144      8  lease ID of the member key
 ///    512      4  length of the data directory's path, followed by the path
 /// </code>
@@ -68,7 +67,6 @@ public sealed unsafe class DeadlineRecord : IDisposable
     private const int AgentStartOffset = 104;
     private const int GuardPidOffset = 112;
     private const int GuardLastCheckOffset = 120;
-    private const int WakeUpPidOffset = 136;
     private const int MemberLeaseOffset = 144;
     private const int PathOffset = 512;
     private const int MaxPathLength = Length - PathOffset - sizeof(int);
@@ -122,22 +120,12 @@ public sealed unsafe class DeadlineRecord : IDisposable
         {
             Volatile.Write(ref FieldAt(AgentPidOffset), 0);
             Volatile.Write(ref FieldAt(AgentStartOffset), value.StartTicks);
-            Volatile.Write(ref FieldAt(WakeUpPidOffset), value.Pid);
             Volatile.Write(ref FieldAt(AgentPidOffset), value.Pid);
         }
     }
 
     /// <summary>Whether the process in <see cref="Agent"/> exists. It may be suspended or blocked.</summary>
     public bool IsAgentRunning => Agent is var (pid, start) && pid != 0 && ProcFs.GetStartTicks(pid) == start;
-
-    /// <summary>
-    /// Whether the agent wakes the guard when it sets a deadline that precedes the guard's next check (see
-    /// <see cref="TryArm"/>). Older agent versions do not.
-    /// </summary>
-    public bool AgentSendsWakeUps =>
-        Volatile.Read(ref FieldAt(WakeUpPidOffset)) is var pid
-        && pid != 0
-        && pid == Volatile.Read(ref FieldAt(AgentPidOffset));
 
     /// <summary>The PID of the most recently registered guard, or 0 if none has registered.</summary>
     public int GuardPid => (int)Volatile.Read(ref FieldAt(GuardPidOffset));
@@ -386,6 +374,5 @@ public sealed unsafe class DeadlineRecord : IDisposable
         bootId.TryWriteBytes(header[BootIdOffset..]);
     }
 
-    private static Guid ReadBootId() =>
-        Guid.Parse(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), CultureInfo.InvariantCulture);
+    private static Guid ReadBootId() => Guid.Parse(ProcFs.ReadBootId(), CultureInfo.InvariantCulture);
 }

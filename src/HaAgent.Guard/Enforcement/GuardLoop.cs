@@ -38,8 +38,7 @@ internal sealed class GuardLoop(
     private long _postmasterStartTicks;
 
     /// <summary>The interval between checks while the record is not fired, in nanoseconds.</summary>
-    private long CheckInterval =>
-        wakeUps.IsAvailable && record.AgentSendsWakeUps ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
+    private long CheckInterval => wakeUps.IsAvailable ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
 
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 

@@ -31,7 +31,7 @@ public static class DataDirectoryKey
         // Walk up to the nearest ancestor that exists. The loop always ends, because "/" always resolves.
         for (var candidate = full; ; candidate = Path.GetDirectoryName(candidate)!)
         {
-            if (TryGetRealPath(candidate) is { } real)
+            if ((candidate == "/" ? candidate : GetRealPath(candidate)) is { } real)
             {
                 return Path.TrimEndingDirectorySeparator(Path.Join(real, missingSuffix));
             }
@@ -40,16 +40,10 @@ public static class DataDirectoryKey
         }
     }
 
-    private static unsafe string? TryGetRealPath(string path)
+    /// <summary>Returns the path with all symbolic links resolved, or null if the path does not exist.</summary>
+    public static unsafe string? GetRealPath(string path)
     {
-        var buffer = Libc.realpath(path, resolved: null);
-        if (buffer == null)
-        {
-            return path == "/" ? path : null;
-        }
-
-        var real = Marshal.PtrToStringUTF8((nint)buffer);
-        Libc.free(buffer);
-        return real;
+        var buffer = stackalloc byte[Libc.PATH_MAX];
+        return Marshal.PtrToStringUTF8((nint)Libc.realpath(path, buffer));
     }
 }

@@ -1,13 +1,12 @@
-using System.Text;
 using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
-/// <summary>Reads information about a process from <c>/proc</c>, without allocating.</summary>
+/// <summary>Reads <c>/proc</c>. The methods in this file do not allocate.</summary>
 /// <remarks>
 /// All of this information except the command line comes from kernel memory, so it can be read even while a disk hangs.
 /// </remarks>
-internal static unsafe class ProcFs
+public static unsafe partial class ProcFs
 {
     private const int PathBufferSize = 64;
     private const int StatBufferSize = 1024;
@@ -64,16 +63,29 @@ internal static unsafe class ProcFs
         }
     }
 
-    /// <summary>Reads a field of <c>/proc/PID/stat</c>. The result is empty if the process has exited.</summary>
-    /// <param name="field">
-    /// The field number as in proc(5). It must be at least 3, because parsing starts after field 2 (the process name),
-    /// which can contain spaces.
-    /// </param>
-    private static ReadOnlySpan<byte> ReadStatField(int pid, int field, Span<byte> buffer) =>
-        GetStatField(ReadFile(pid, "stat"u8, buffer), field);
+    /// <summary>Returns the state letter of proc(5), such as R or D. It is X if the process has exited.</summary>
+    public static char GetState(int pid) =>
+        GetStatField(ReadFile(pid, "stat"u8, stackalloc byte[StatBufferSize]), StateField) is [var state, ..]
+            ? (char)state
+            : 'X';
+
+    /// <summary>Returns the sum of numeric fields of <c>/proc/PID/stat</c>, or 0 if the process has exited.</summary>
+    /// <param name="first">The number of the first field as in proc(5); at least 4.</param>
+    public static long SumStatFields(int pid, int first, int count = 1)
+    {
+        var stat = ReadFile(pid, "stat"u8, stackalloc byte[StatBufferSize]);
+        var sum = 0L;
+        for (var field = first; field < first + count; field++)
+        {
+            sum += ParseNumber(GetStatField(stat, field));
+        }
+
+        return sum;
+    }
 
     private static ReadOnlySpan<byte> GetStatField(ReadOnlySpan<byte> stat, int field)
     {
+        // Field 2, the process name in parentheses, can contain any character.
         var rest = stat[(stat.LastIndexOf((byte)')') + 1)..].TrimStart((byte)' ');
         for (var current = StateField; current < field && !rest.IsEmpty; current++)
         {
@@ -86,11 +98,7 @@ internal static unsafe class ProcFs
     }
 
     /// <summary>Returns the PID of the parent, or 0 if the process has exited.</summary>
-    public static int GetParentPid(int pid)
-    {
-        Span<byte> buffer = stackalloc byte[StatBufferSize];
-        return (int)ParseNumber(ReadStatField(pid, ParentField, buffer));
-    }
+    public static int GetParentPid(int pid) => (int)SumStatFields(pid, ParentField);
 
     /// <summary>
     /// Returns the start time in clock ticks since boot, or 0 if the process has exited or is a zombie.
@@ -109,20 +117,10 @@ internal static unsafe class ProcFs
     }
 
     /// <summary>Whether the process is stopped (by SIGSTOP or a debugger), is a zombie or has exited.</summary>
-    public static bool IsStoppedOrGone(int pid)
-    {
-        Span<byte> buffer = stackalloc byte[StatBufferSize];
-        var state = ReadStatField(pid, StateField, buffer);
-        return state.IsEmpty || state[0] is (byte)'T' or (byte)'t' or (byte)'Z' or (byte)'X';
-    }
+    public static bool IsStoppedOrGone(int pid) => GetState(pid) is 'T' or 't' or 'Z' or 'X';
 
     /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
-    public static bool IsBlockedOnDisk(int pid)
-    {
-        Span<byte> buffer = stackalloc byte[StatBufferSize];
-        var state = ReadStatField(pid, StateField, buffer);
-        return !state.IsEmpty && state[0] == (byte)'D';
-    }
+    public static bool IsBlockedOnDisk(int pid) => GetState(pid) == 'D';
 
     /// <summary>
     /// Returns the device and inode that a link in <c>/proc/PID</c>, such as <c>cwd</c>, points to. Returns zeros if

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using HaAgent.Guard.Linux;
 using HaAgent.Linux;
 
@@ -59,13 +57,9 @@ public sealed class GuardProcess : IDisposable
     {
         var recordPathSuffix = '/' + Path.GetFileName(recordPath);
         var killed = new List<int>();
-        foreach (var directory in Directory.EnumerateDirectories("/proc"))
+        foreach (var pid in ProcFs.EnumeratePids())
         {
-            if (
-                !int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
-                || pid == currentGuardPid
-                || !IsGuard(pid, file => file.EndsWith(recordPathSuffix, StringComparison.Ordinal))
-            )
+            if (pid == currentGuardPid || !IsGuard(pid, IsSameRecord))
             {
                 continue;
             }
@@ -73,7 +67,7 @@ public sealed class GuardProcess : IDisposable
             using var handle = PidFd.TryOpen(pid);
             if (
                 handle is not null
-                && IsGuard(pid, file => file.EndsWith(recordPathSuffix, StringComparison.Ordinal))
+                && IsGuard(pid, IsSameRecord)
                 && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
                 && handle.Send(PidFd.SigKill)
             )
@@ -83,10 +77,9 @@ public sealed class GuardProcess : IDisposable
         }
 
         return killed;
-    }
 
-    /// <summary>Returns the start time of a process in clock ticks since boot, or 0 if it has exited.</summary>
-    public static long GetStartTicks(int pid) => ProcFs.GetStartTicks(pid);
+        bool IsSameRecord(string file) => file.EndsWith(recordPathSuffix, StringComparison.Ordinal);
+    }
 
     /// <summary>Waits for the guard to exit. Returns false if it is still running after the timeout.</summary>
     public bool WaitForExit(TimeSpan timeout) =>
@@ -101,12 +94,6 @@ public sealed class GuardProcess : IDisposable
     /// The result can be false for a guard that was just started, because a new process briefly has its parent's
     /// command line.
     /// </remarks>
-    private static bool IsGuard(int pid, Predicate<string> matchesRecord)
-    {
-        Span<byte> buffer = stackalloc byte[8192];
-        var arguments = Encoding
-            .UTF8.GetString(ProcFs.ReadFile(pid, "cmdline"u8, buffer))
-            .Split('\0', StringSplitOptions.RemoveEmptyEntries);
-        return arguments is [.., "guard", var file] && matchesRecord(file);
-    }
+    private static bool IsGuard(int pid, Predicate<string> matchesRecord) =>
+        ProcFs.ReadList(pid, "cmdline") is [.., "guard", var file] && matchesRecord(file);
 }

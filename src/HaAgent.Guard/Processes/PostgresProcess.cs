@@ -3,7 +3,7 @@ using HaAgent.Guard.Linux;
 namespace HaAgent.Guard.Processes;
 
 /// <summary>Classifies PostgreSQL processes by their entries in <c>/proc</c>, without allocating.</summary>
-internal static class PostgresProcess
+public static class PostgresProcess
 {
     private const int TitleBufferSize = 4096;
 

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
@@ -61,36 +60,15 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         return result.Succeeded && File.Exists(Path.Combine(context.DataDirectory, "pg_wal", file));
     }
 
-    /// <summary>
-    /// Returns the WAL segment that pg_rewind could not find, or null if it failed for another reason.
-    /// </summary>
-    internal static string? ParseMissingSegment(string errorOutput) =>
-        MissingSegmentPattern().Match(errorOutput) is { Success: true } match ? match.Groups["file"].Value : null;
-
-    internal static string ExpandPlaceholders(string template, string file, string path)
-    {
-        var text = new StringBuilder();
-        for (var i = 0; i < template.Length; i++)
-        {
-            if (template[i] != '%' || i + 1 == template.Length)
-            {
-                text.Append(template[i]);
-                continue;
-            }
-
-            i++;
-            _ = template[i] switch
-            {
-                'f' => text.Append(file),
-                'p' => text.Append(path),
-                'r' => text.Append(OldestSegmentName),
-                '%' => text.Append('%'),
-                var other => text.Append('%').Append(other),
-            };
-        }
-
-        return text.ToString();
-    }
+    internal static string ExpandPlaceholders(string template, string file, string path) =>
+        Placeholder()
+            .Replace(template, match => match.Value switch
+                {
+                    "%f" => file,
+                    "%p" => path,
+                    "%r" => OldestSegmentName,
+                    _ => "%",
+                });
 
     /// <summary>
     /// Returns the value that the server would use as a primary. It may come from an included file or ALTER SYSTEM.
@@ -137,6 +115,6 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private string GetServerUmask() =>
         File.GetUnixFileMode(context.DataDirectory).HasFlag(UnixFileMode.GroupRead) ? "027" : "077";
 
-    [GeneratedRegex("could not open file \".*?/pg_wal/(?<file>[0-9A-F]{24})\"")]
-    private static partial Regex MissingSegmentPattern();
+    [GeneratedRegex("%[fpr%]")]
+    private static partial Regex Placeholder();
 }

@@ -61,7 +61,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
             context.Options
         );
         var signalFile = Path.Combine(context.DataDirectory, "recovery.signal");
-        AtomicFile.Write(signalFile, "", AtomicFile.GetDefaultMode(signalFile, context.DataDirectory));
+        AtomicFile.WriteData(signalFile, "", context.DataDirectory);
         var environment = context.BuildServerEnvironment();
         OrphanedTools.Mark(environment, context.Options);
         var pauses = RecoveryTarget.Pauses(recoverySettings);
@@ -136,7 +136,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
             }
         }
 
-        if (line.Contains("pausing at the end of recovery", StringComparison.Ordinal))
+        if (ToolMessages.IsRecoveryPaused(line))
         {
             _isPaused = true;
             PgLog.RecoveryPaused(context.Log, context.DataDirectory);

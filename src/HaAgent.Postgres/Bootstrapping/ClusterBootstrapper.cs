@@ -8,7 +8,6 @@ using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
-using Npgsql;
 
 namespace HaAgent.Postgres.Bootstrapping;
 
@@ -36,7 +35,7 @@ internal sealed class ClusterBootstrapper(
 
     private async Task<string?> InitDbAsync(CancellationToken cancellationToken)
     {
-        var problem = context.Layout.ValidateForCreation(context.Configuration)
+        var problem = context.Layout.ValidateForCreation(context.Configuration)?.Text
             ?? directoryManager.PrepareForCreation("initdb");
         if (problem is not null)
         {
@@ -174,16 +173,7 @@ internal sealed class ClusterBootstrapper(
             context.Configuration.UseUnixSocket
         );
         var address = new UpstreamAddress(endpoint.Host, endpoint.Port, context.Configuration.Database);
-        PassFile.Write(options.PassFile, address, options.Superuser);
-        var (connectionString, environment) = ConnInfo.PrepareForTool(
-            ConnInfo.Build(
-                address,
-                context.Configuration.Superuser,
-                context.Configuration.Database,
-                context.Binary.LastVersion
-            ),
-            options.PassFile
-        );
+        var (connectionString, environment) = context.PrepareToolLogin(address, context.Configuration.Superuser);
         environment["PGOPTIONS"] = SessionSettings.ForScript(context.Binary.LastVersion).ToStartupOptions();
         var result = await new CustomCommandRunner(context).RunAsync(
             [.. options.PostBootstrap, connectionString],

@@ -31,7 +31,7 @@ internal sealed class CustomBootstrap(
     private async Task<string?> CreateOrCleanUpAsync(BootstrapMethod method, CancellationToken cancellationToken)
     {
         var problem = RecoveryTarget.Validate(method)
-            ?? context.Layout.ValidateForCreation(context.Configuration)
+            ?? context.Layout.ValidateForCreation(context.Configuration)?.Text
             ?? directoryManager.PrepareForCreation(method.Name);
         if (problem is not null)
         {

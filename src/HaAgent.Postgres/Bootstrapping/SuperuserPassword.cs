@@ -46,6 +46,7 @@ internal static class SuperuserPassword
                 [
                     "config_file=" + context.Files.GetConfPath(plan.Configuration),
                     "data_directory=" + context.DataDirectory,
+                    "exit_on_error=on",
                     "log_destination=stderr",
                     "logging_collector=off",
                     "log_statement=none",
@@ -65,7 +66,7 @@ internal static class SuperuserPassword
         };
         var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
         await context.Postmaster.Exited;
-        return result.Succeeded && !result.Error.Contains("ERROR:", StringComparison.Ordinal)
+        return result.Succeeded
             ? null
             : $"the restored server could not replay its WAL, or could not set the password of the superuser '{user.Username}': {result.ErrorSummary}";
     }

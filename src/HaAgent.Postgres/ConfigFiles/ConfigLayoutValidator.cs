@@ -1,8 +1,13 @@
+using HaAgent.Guard.Linux;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>A reason why the server must not be started or created.</summary>
+/// <param name="Setting">The agent's setting that causes it; null if the cause is in PostgreSQL's files.</param>
+internal sealed record LayoutProblem(string Text, string? Setting = null);
 
 /// <summary>
 /// Checks that the configuration files would start the server in <c>postgresql.data_dir</c>. Changes nothing.
@@ -16,7 +21,7 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
     /// <summary>
     /// Returns why a server must not be started with the current configuration files, or null if the start is safe.
     /// </summary>
-    public string? ValidateForStart(PostgresEffectiveConfiguration configuration) =>
+    public LayoutProblem? ValidateForStart(PostgresEffectiveConfiguration configuration) =>
         CatchIoErrors(() => CheckDataDirectorySetting(ConfReader.Read(GetBaseFilePath(configuration))));
 
     /// <summary>
@@ -24,7 +29,7 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
     /// Called before initdb or a base backup runs, to detect the problem early.
     /// </summary>
     /// <remarks>Files inside the data directory are ignored, because they will be replaced.</remarks>
-    public string? ValidateForCreation(PostgresEffectiveConfiguration configuration) =>
+    public LayoutProblem? ValidateForCreation(PostgresEffectiveConfiguration configuration) =>
         CatchIoErrors(() =>
         {
             var settings = ConfReader
@@ -56,24 +61,20 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
     }
 
     /// <summary>Whether two paths refer to the same directory, which need not exist yet.</summary>
-    internal static bool IsSameDirectory(string first, string second)
-    {
-        var (a, b) = (
-            Path.TrimEndingDirectorySeparator(Path.GetFullPath(first)),
-            Path.TrimEndingDirectorySeparator(Path.GetFullPath(second))
-        );
-        return a == b || ResolveLinks(a) == ResolveLinks(b);
-    }
+    internal static bool IsSameDirectory(string first, string second) =>
+        DataDirectoryKey.Resolve(first) == DataDirectoryKey.Resolve(second);
 
-    private string? CheckDataDirectorySetting(List<ConfSetting> settings) =>
+    private LayoutProblem? CheckDataDirectorySetting(List<ConfSetting> settings) =>
         settings.FindEffective("data_directory") is { } setting
         && !IsSameDirectory(setting.Value, options.DataDirectory)
-            ? $"{setting.Location} sets data_directory = '{setting.Value}', but postgresql.data_dir is '{options.DataDirectory}'. "
-                + "PostgreSQL would run the server in that other directory, so it is not started. "
-                + "Remove the line, or correct postgresql.data_dir"
+            ? new(
+                $"{setting.Location} sets data_directory = '{setting.Value}', but postgresql.data_dir is '{options.DataDirectory}'. "
+                    + "PostgreSQL would run the server in that other directory, so it is not started. "
+                    + "Remove the line, or correct postgresql.data_dir"
+            )
             : null;
 
-    private string? CheckIncludedFiles(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)
+    private LayoutProblem? CheckIncludedFiles(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)
     {
         if (
             configuration.CustomConf is { } custom
@@ -82,16 +83,21 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
             && !File.Exists(file)
         )
         {
-            return $"postgresql.custom_conf = '{custom}': {file} does not exist, "
-                + "and PostgreSQL does not start without it";
+            return new(
+                $"postgresql.custom_conf = '{custom}': {file} does not exist, "
+                    + "and PostgreSQL does not start without it",
+                "postgresql.custom_conf"
+            );
         }
 
         return settings.Find(setting => setting.IsBrokenInclude()) is { } broken
-            ? $"{broken.Location} has {broken.Name} = '{broken.Value}', which does not exist, and PostgreSQL does not start without it"
+            ? new(
+                $"{broken.Location} has {broken.Name} = '{broken.Value}', which does not exist, and PostgreSQL does not start without it"
+            )
             : null;
     }
 
-    private string? CheckConfigDirectory()
+    private LayoutProblem? CheckConfigDirectory()
     {
         var directory = options.ConfigDirectory;
         if (!IsOutsideDataDirectory(directory))
@@ -105,23 +111,16 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
             return null;
         }
 
-        return nearestExisting == directory
-            ? $"postgresql.config_dir = '{directory}': is not writable for this user, and the agent writes postgresql.conf there"
-            : $"postgresql.config_dir = '{directory}': does not exist and cannot be created, because {nearestExisting} is not writable for this user";
+        var text =
+            nearestExisting == directory
+                ? $"postgresql.config_dir = '{directory}': is not writable for this user, and the agent writes postgresql.conf there"
+                : $"postgresql.config_dir = '{directory}': does not exist and cannot be created, because {nearestExisting} is not writable for this user";
+        return new(text, "postgresql.config_dir");
     }
 
     private bool IsOutsideDataDirectory(string path) => !UnixFileSystem.IsWithin(path, options.DataDirectory);
 
-    /// <summary>Resolves all symbolic links, even if the last components of the path do not exist yet.</summary>
-    private static string ResolveLinks(string path) =>
-        UnixFileSystem.GetRealPath(path)
-        ?? (
-            Path.GetDirectoryName(path) is { } parent
-                ? Path.Combine(ResolveLinks(parent), Path.GetFileName(path))
-                : path
-        );
-
-    private static string? CatchIoErrors(Func<string?> check)
+    private static LayoutProblem? CatchIoErrors(Func<LayoutProblem?> check)
     {
         try
         {
@@ -129,7 +128,7 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"PostgreSQL's configuration cannot be read, so its data directory is unknown: {e.Message}";
+            return new($"PostgreSQL's configuration cannot be read, so its data directory is unknown: {e.Message}");
         }
     }
 }

@@ -92,7 +92,7 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
         _completeCatalog = catalog;
         try
         {
-            AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.GetDefaultMode(CacheFile, dataDirectory));
+            AtomicFile.WriteData(CacheFile, catalog.ToJson(version), dataDirectory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

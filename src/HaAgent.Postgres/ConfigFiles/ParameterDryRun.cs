@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
@@ -16,7 +15,7 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// <c>postgresql.base.conf</c> are not attributed to the checked parameters.
 /// </remarks>
 /// <param name="warn">Receives a message if the check is inconclusive.</param>
-internal sealed partial class ParameterDryRun(
+internal sealed class ParameterDryRun(
     ProcessRunner runner,
     Func<PostgresEffectiveConfiguration> configuration,
     Action<string> warn
@@ -91,7 +90,10 @@ internal sealed partial class ParameterDryRun(
                         break;
                     }
 
-                    var reportedNames = ParseParameterNames(result.Error).Where(remaining.ContainsKey).ToList();
+                    var reportedNames = ToolMessages
+                        .ParseParameterNames(result.Error)
+                        .Where(remaining.ContainsKey)
+                        .ToList();
                     if (reportedNames.Count == 0)
                     {
                         // The error names no parameter that could be removed, so another run would fail in the same
@@ -138,13 +140,6 @@ internal sealed partial class ParameterDryRun(
         );
         return await runner.RunAsync(command, Timeout, cancellationToken);
     }
-
-    internal static IEnumerable<string> ParseParameterNames(string errorOutput) =>
-        ParameterNamePattern().Matches(errorOutput).Select(match => match.Groups["name"].Value);
-
-    /// <summary>Matches the parameter name in PostgreSQL's error messages.</summary>
-    [GeneratedRegex("parameter (name )?\"(?<name>[^\"]+)\"")]
-    private static partial Regex ParameterNamePattern();
 
     private sealed record CachedResult(ServerBinary.BinaryInfo Binary, string Text, ImmutableHashSet<string> Rejected);
 }

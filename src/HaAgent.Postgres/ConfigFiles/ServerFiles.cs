@@ -65,11 +65,7 @@ internal sealed class ServerFiles(
         }
         else if (!File.Exists(standbySignalPath))
         {
-            AtomicFile.Write(
-                standbySignalPath,
-                "",
-                AtomicFile.GetDefaultMode(standbySignalPath, options.DataDirectory)
-            );
+            AtomicFile.WriteData(standbySignalPath, "", options.DataDirectory);
         }
     }
 

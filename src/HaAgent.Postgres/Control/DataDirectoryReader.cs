@@ -40,11 +40,7 @@ internal sealed class DataDirectoryReader(
                 ? ReadInitialized(path)
                 : ReadWithoutControlFile(path);
         }
-        catch (IOException e)
-        {
-            return new DataDirectory.Unreadable(e.Message);
-        }
-        catch (UnauthorizedAccessException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return new DataDirectory.Unreadable(e.Message);
         }

@@ -4,12 +4,13 @@ using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// Runs <c>pg_controldata</c> to read the control file, and <c>pg_waldump</c> to read the WAL records around the
-/// shutdown checkpoint.
+/// Runs <c>pg_controldata</c> for the fields of the control file whose offsets depend on the version. The others come
+/// from <see cref="PgControlFile"/>.
 /// </summary>
 internal sealed class PgControlData(
     ProcessRunner runner,
@@ -66,29 +67,17 @@ internal sealed class PgControlData(
     /// </summary>
     public async Task<ControlFacts?> ReadFactsAsync(CancellationToken cancellationToken)
     {
-        PgControlFile file;
-        try
-        {
-            file = PgControlFile.Read(dataDirectory);
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-        catch (UnauthorizedAccessException)
-        {
-            return null;
-        }
-
+        var file = await TaskWait.TryReadAsync(() => PgControlFile.Read(dataDirectory), Timeout, cancellationToken);
         var values = await ReadAsync(cancellationToken);
-        if (values.Count == 0)
+        if (file is null || values.Count == 0)
         {
             return null;
         }
 
         var (finalPosition, end) =
             file.State == ControlState.ShutDown
-                ? await ReadShutdownPositionsAsync(file.Checkpoint, cancellationToken)
+                ? await TaskWait.TryReadAsync(() => ReadShutdownPositions(file), Timeout, cancellationToken)
+                    ?? (file.Checkpoint.Lsn, Lsn.Unknown)
                 : (Lsn.Unknown, Lsn.Unknown);
         return new ControlFacts(
             file.SystemIdentifier,
@@ -129,52 +118,17 @@ internal sealed class PgControlData(
     /// the shutdown checkpoint. Standbys have no reason to request the new segment, so the switch record is then the
     /// last record that they need.
     /// </remarks>
-    private async Task<(Lsn FinalPosition, Lsn End)> ReadShutdownPositionsAsync(
-        WalPosition checkpoint,
-        CancellationToken cancellationToken
-    )
+    private (Lsn FinalPosition, Lsn End)? ReadShutdownPositions(PgControlFile file)
     {
-        var atCheckpoint = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, limit: 2, cancellationToken);
-        var end = atCheckpoint.Records.Count == 1 ? atCheckpoint.End : Lsn.Unknown;
-        var finalPosition = checkpoint.Lsn;
-        if (
-            atCheckpoint.Records is [var record, ..]
-            && record.Position == checkpoint.Lsn
-            && record.IsShutdownCheckpoint
-            && record.Previous.IsKnown
-        )
+        var directory = Path.Combine(dataDirectory, "pg_wal");
+        var wal = WalRecordReader.Open(directory, file.SystemIdentifier, file.Checkpoint.Timeline);
+        if (wal?.Read(file.Checkpoint.Lsn) is not { IsShutdownCheckpoint: true } checkpoint)
         {
-            var beforeCheckpoint = await DumpAsync(checkpoint.Timeline, record.Previous, limit: 1, cancellationToken);
-            if (
-                beforeCheckpoint.Records is [var previous, ..]
-                && previous.Position == record.Previous
-                && previous.IsSwitch
-            )
-            {
-                finalPosition = previous.Position;
-            }
+            return null;
         }
 
-        return (finalPosition, end);
-    }
-
-    private async Task<WalDump> DumpAsync(Timeline timeline, Lsn start, int limit, CancellationToken cancellationToken)
-    {
-        var command = new Command(
-            configuration().GetToolPath("pg_waldump"),
-            [
-                "--path",
-                Path.Combine(dataDirectory, "pg_wal"),
-                "--timeline",
-                timeline.Value.ToString(CultureInfo.InvariantCulture),
-                "--start",
-                start.ToString(),
-                "--limit",
-                limit.ToString(CultureInfo.InvariantCulture),
-            ]
-        );
-        var result = await runner.RunAsync(command, Timeout, cancellationToken);
-        return WalDump.Parse(result.Output, result.Error);
+        var lastNeeded = wal.Read(checkpoint.Previous) is { IsSwitch: true } previous ? previous : checkpoint;
+        return (lastNeeded.Position, wal.ReadNext(checkpoint) is null ? checkpoint.End : Lsn.Unknown);
     }
 
     private static Lsn ReadLsn(IReadOnlyDictionary<string, string> values, string name) =>
@@ -184,66 +138,4 @@ internal sealed class PgControlData(
         uint.TryParse(values.GetValueOrDefault(name), NumberStyles.None, CultureInfo.InvariantCulture, out var timeline)
             ? new Timeline(timeline)
             : default;
-}
-
-/// <summary>One record in the output of <c>pg_waldump</c>.</summary>
-internal readonly record struct WalRecord(string ResourceManager, Lsn Position, Lsn Previous, string Description)
-{
-    /// <summary>The total length in bytes, without padding and page headers. 0 if it is unknown.</summary>
-    public uint Length { get; init; }
-
-    public bool IsShutdownCheckpoint =>
-        ResourceManager == "XLOG" && Description.StartsWith("CHECKPOINT_SHUTDOWN", StringComparison.Ordinal);
-
-    public bool IsSwitch => ResourceManager == "XLOG" && Description is "SWITCH" or "xlog switch";
-}
-
-/// <summary>The parsed output of <c>pg_waldump</c>.</summary>
-/// <param name="End">
-/// The end of WAL, where the tool found no further valid record. Unknown if the tool stopped for another reason.
-/// </param>
-internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
-{
-    /// <summary>Parses the tool's standard output and standard error.</summary>
-    /// <remarks>
-    /// A record looks like this: <c>rmgr: XLOG len (rec/tot): 114/114, tx: 0, lsn: 0/01500028, prev 0/0150BA28, desc:
-    /// CHECKPOINT_SHUTDOWN redo ...</c>
-    /// </remarks>
-    public static WalDump Parse(string output, string error)
-    {
-        var records = new List<WalRecord>();
-        foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (
-                ExtractBetween(line, "rmgr: ", " ") is { } resourceManager
-                && Lsn.TryParse(ExtractBetween(line, " lsn: ", ","), out var position)
-                && Lsn.TryParse(ExtractBetween(line, " prev ", ","), out var previous)
-            )
-            {
-                var index = line.IndexOf(" desc: ", StringComparison.Ordinal);
-                var description = index < 0 ? "" : line[(index + 7)..].Trim();
-                var lengths = ExtractBetween(line, "(rec/tot): ", ",") ?? "";
-                _ = uint.TryParse(lengths.Split('/')[^1], CultureInfo.InvariantCulture, out var length);
-                records.Add(new WalRecord(resourceManager, position, previous, description) { Length = length });
-            }
-        }
-
-        // Example: "error in WAL record at 0/1500028: invalid record length at 0/15000A0: wanted 24, got 0". Since
-        // PostgreSQL 16, "wanted 24" reads "expected at least 24".
-        var end = ExtractBetween(error + " ", "invalid record length at ", " ")?.TrimEnd(':');
-        return new WalDump(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
-    }
-
-    private static string? ExtractBetween(string text, string prefix, string suffix)
-    {
-        var start = text.IndexOf(prefix, StringComparison.Ordinal);
-        if (start < 0)
-        {
-            return null;
-        }
-
-        start += prefix.Length;
-        var end = text.IndexOf(suffix, start, StringComparison.Ordinal);
-        return end < 0 ? null : text[start..end];
-    }
 }

@@ -24,7 +24,7 @@ internal sealed partial class PgCtl(
 )
 {
     /// <summary>Identifies the processes of a request to promote or stop, even if they leave its group.</summary>
-    private const string MarkerVariable = "HAAGENT_CONTROLS";
+    public const string MarkerVariable = "HAAGENT_CONTROLS";
 
     /// <summary>
     /// This timeout is short, because commits may be waiting for a change of <c>synchronous_standby_names</c>.
@@ -113,7 +113,7 @@ internal sealed partial class PgCtl(
                     return "the server has exited";
                 }
 
-                var run = BoundedProcess.RunAsync(command, limit, clock, cancellation.Token);
+                var run = RunAsync(command, limit, cancellation.Token);
                 await Task.WhenAny(run, exited);
                 if (!run.IsCompleted)
                 {
@@ -130,12 +130,6 @@ internal sealed partial class PgCtl(
     /// Kills whatever is left of the last request to promote or stop, so that it cannot reach the next postmaster.
     /// </summary>
     public Task EndLastRequestAsync() => _lastRequest?.EndAsync() ?? Task.CompletedTask;
-
-    /// <summary>Kills the processes of all requests to promote or stop, including those of a previous agent.</summary>
-    /// <returns>The name and PID of each killed process.</returns>
-    /// <exception cref="IOException">A process is stuck in the kernel.</exception>
-    public Task<IReadOnlyList<string>> KillMarkedProcessesAsync() =>
-        OrphanedTools.KillMarkedAsync(MarkerVariable, DataDirectory, clock);
 
     /// <summary>Runs a request on the thread pool, after the previous request has been ended.</summary>
     private Task<string?> StartRequest(Func<CancellationToken, Task<string?>> run, CancellationToken cancellationToken)
@@ -159,7 +153,7 @@ internal sealed partial class PgCtl(
         await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
-            foreach (var process in await KillMarkedProcessesAsync())
+            foreach (var process in await OrphanedTools.KillMarkedAsync(MarkerVariable, DataDirectory, clock))
             {
                 LogLeftoverKilled(log, process);
             }
@@ -183,10 +177,7 @@ internal sealed partial class PgCtl(
         var check = Task.Run(() => FindObstacle(server), CancellationToken.None);
         await TaskWait.WaitForAnyAsync(clock, deadline - Now, cancellationToken, check);
         var problem = check.IsCompleted ? await check : "the disk is not responding";
-        if (
-            problem is null
-            && await BoundedProcess.RunAsync(command, deadline, clock, cancellationToken) is { } failure
-        )
+        if (problem is null && await RunAsync(command, deadline, cancellationToken) is { } failure)
         {
             problem = $"{command.Program} failed: {failure}";
         }
@@ -199,6 +190,20 @@ internal sealed partial class PgCtl(
         return problem is null;
     }
 
+    /// <returns>An error message, or null on success. A cancellation is returned as an error.</returns>
+    private async Task<string?> RunAsync(Command command, Instant deadline, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var result = await new ProcessRunner(clock).RunAsync(command, deadline - Now, cancellationToken);
+            return result.Succeeded ? null : result.ErrorSummary;
+        }
+        catch (OperationCanceledException)
+        {
+            return "it was killed, because the request no longer applies";
+        }
+    }
+
     private string? FindObstacle(ServerProcess.Running server)
     {
         if (!UnixFileSystem.IsExecutable(Program))
@@ -206,7 +211,7 @@ internal sealed partial class PgCtl(
             return $"{Program} is missing or not executable. Check postgresql.bin_dir and bin_name.pg_ctl";
         }
 
-        if (BoundedProcess.FindTimeoutProgram() is null)
+        if (SystemPrograms.Find("timeout") is null)
         {
             return "timeout was not found in $PATH, /usr/bin or /bin. Install the package coreutils";
         }
@@ -225,7 +230,7 @@ internal sealed partial class PgCtl(
     }
 
     private Command BuildCommand(string verb, params string[] options) =>
-        new(Program, [verb, "-D", DataDirectory, .. options]);
+        new(Program, [verb, "-D", DataDirectory, .. options]) { IsBounded = true };
 
     private Command Mark(Command command) =>
         command with

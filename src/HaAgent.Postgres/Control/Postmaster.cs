@@ -321,16 +321,11 @@ internal sealed class Postmaster : IDisposable
         Changed?.Invoke();
 
         // Register the continuation last: it runs immediately if the process has already exited.
-        tracked.Exited.ContinueWith(
-            _ => HandleExitAsync(tracked, exitCompletion),
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default
-        );
+        _ = HandleExitAsync(tracked, exitCompletion);
         return true;
     }
 
-    /// <summary>Kills the remaining backends, then records the exit.</summary>
+    /// <summary>Waits for the exit, kills the remaining backends, then records the exit.</summary>
     /// <remarks>
     /// A backend notices the death of its postmaster only when it next waits. Until then the backend can finish and
     /// acknowledge a commit. The server therefore counts as stopped only when none of its processes remain. While any
@@ -338,6 +333,8 @@ internal sealed class Postmaster : IDisposable
     /// </remarks>
     private async Task HandleExitAsync(TrackedProcess tracked, TaskCompletionSource exitCompletion)
     {
+        await tracked.Exited.ConfigureAwait(false);
+
         // A backend on a hung disk may remain for hours, so poll less often as time passes.
         var exitedAt = Instant.Now(_clock);
         while (_state.Process is ServerProcess.Running && KillOrphans() > 0)

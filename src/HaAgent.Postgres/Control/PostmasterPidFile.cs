@@ -37,13 +37,9 @@ internal sealed record PostmasterPidFile(
         try
         {
             var file = TryParse(File.ReadAllLines(Path.Combine(dataDirectory, Name)));
-            return file is null ? null : file with { Version = ReadVersion(dataDirectory) };
+            return file is null ? null : file with { Version = PostgresVersion.OfDataDirectory(dataDirectory) };
         }
-        catch (FileNotFoundException)
-        {
-            return null;
-        }
-        catch (DirectoryNotFoundException)
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return null;
         }
@@ -79,19 +75,6 @@ internal sealed record PostmasterPidFile(
         );
 
         string GetLine(int index) => index < lines.Length ? lines[index].Trim() : "";
-    }
-
-    private static PostgresVersion ReadVersion(string dataDirectory)
-    {
-        try
-        {
-            var text = File.ReadAllText(Path.Combine(dataDirectory, "PG_VERSION"));
-            return PostgresVersion.TryParse(text, out var version) ? version : PostgresVersion.Unknown;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return PostgresVersion.Unknown;
-        }
     }
 }
 

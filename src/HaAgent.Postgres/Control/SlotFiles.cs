@@ -36,24 +36,14 @@ internal sealed class SlotFiles(string dataDirectory)
         var slotDirectory = Path.Combine(_slotsDirectory, name);
         var staging = slotDirectory + TemporarySuffix;
         var mode = AtomicFile.GetDefaultMode(Path.Combine(slotDirectory, StateFileName), dataDirectory);
-        DeleteIfExists(staging);
+        UnixFileSystem.DeleteDirectoryIfExists(staging);
         Directory.CreateDirectory(
             staging,
             mode
                 | UnixFileMode.UserExecute
                 | (mode.HasFlag(UnixFileMode.GroupRead) ? UnixFileMode.GroupExecute : UnixFileMode.None)
         );
-        using (
-            var file = new FileStream(
-                Path.Combine(staging, StateFileName),
-                new FileStreamOptions
-                {
-                    Mode = FileMode.CreateNew,
-                    Access = FileAccess.Write,
-                    UnixCreateMode = mode,
-                }
-            )
-        )
+        using (var file = UnixFileSystem.CreateFile(Path.Combine(staging, StateFileName), mode))
         {
             file.Write(content);
             file.Flush(flushToDisk: true);
@@ -101,17 +91,9 @@ internal sealed class SlotFiles(string dataDirectory)
         if (Directory.Exists(slotDirectory))
         {
             var old = slotDirectory + ".old" + TemporarySuffix;
-            DeleteIfExists(old);
+            UnixFileSystem.DeleteDirectoryIfExists(old);
             Directory.Move(slotDirectory, old);
             Directory.Delete(old, recursive: true);
-        }
-    }
-
-    private static void DeleteIfExists(string path)
-    {
-        if (Directory.Exists(path))
-        {
-            Directory.Delete(path, recursive: true);
         }
     }
 }

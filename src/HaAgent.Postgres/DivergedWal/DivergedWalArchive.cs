@@ -64,15 +64,7 @@ internal sealed partial class DivergedWalArchive(string root)
     public static async Task CopyAsync(string source, string target, CancellationToken cancellationToken)
     {
         using var input = File.OpenRead(source);
-        using var output = new FileStream(
-            target,
-            new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            }
-        );
+        using var output = UnixFileSystem.CreateFile(target, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         await input.CopyToAsync(output, cancellationToken);
         FlushToDisk(output);
     }

@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
@@ -185,13 +187,15 @@ internal sealed class DivergedWalSaver : IDisposable
             await DivergedWalArchive.CopyAsync(source, Path.Combine(staging, name), cancellationToken);
         }
 
-        var reader = new WalRangeReader(_context.Runner, _context.Configuration.GetToolPath("pg_waldump"));
         var ranges = new List<WalRange>();
         foreach (var range in branch.GetRanges(segments))
         {
-            if (await reader.TrimAsync(staging, range, segments[0].Size, cancellationToken) is { } trimmed)
+            // pg_waldump reports an error unless the range ends with a record. If none is found, all of it is kept.
+            var wal = WalRecordReader.Open(staging, segments[0].SystemIdentifier, range.Timeline);
+            var end = wal?.FindLast(range.End)?.End ?? range.End;
+            if (end > range.Start)
             {
-                ranges.Add(trimmed);
+                ranges.Add(range with { End = end });
             }
         }
 
@@ -202,7 +206,7 @@ internal sealed class DivergedWalSaver : IDisposable
             return;
         }
 
-        var commands = ranges.Select(range => reader.BuildCommandLine(final, range) + "\n");
+        var commands = ranges.Select(range => BuildDumpCommand(final, range) + "\n");
         AtomicFile.Write(Path.Combine(staging, "README"), "# Diverged WAL. Read it with:\n" + string.Concat(commands));
         archive.Commit(staging, final);
         if (!branch.Fork.IsKnown)
@@ -212,9 +216,16 @@ internal sealed class DivergedWalSaver : IDisposable
 
         foreach (var range in ranges)
         {
-            var command = reader.BuildCommandLine(final, range);
+            var command = BuildDumpCommand(final, range);
             DivergedWalLog.Saved(_context.Log, range.Timeline, range.Start, range.End, final, command);
         }
+    }
+
+    private string BuildDumpCommand(string directory, WalRange range)
+    {
+        var program = ShellArguments.Quote(_context.Configuration.GetToolPath("pg_waldump"));
+        return $"{program} --path {ShellArguments.Quote(directory)} --timeline {range.Timeline} "
+            + $"--start {range.Start} --end {range.End}";
     }
 
     private void PruneUnlessBusy()

@@ -45,7 +45,7 @@ public sealed class PostgresDoctor
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            return new(null, $"the query of PostgreSQL failed: {Describe(e)}");
+            return new(null, $"the query of PostgreSQL failed: {SqlErrors.Describe(e)}");
         }
     }
 
@@ -59,7 +59,7 @@ public sealed class PostgresDoctor
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            return [$"unknown, because pg_stat_activity could not be read: {Describe(e)}"];
+            return [$"unknown, because pg_stat_activity could not be read: {SqlErrors.Describe(e)}"];
         }
     }
 
@@ -126,7 +126,7 @@ public sealed class PostgresDoctor
         }
         catch (Exception e) when (IsLoginFailure(e))
         {
-            return new(user, Classify(e), Describe(e));
+            return new(user, Classify(e), SqlErrors.Describe(e));
         }
     }
 
@@ -147,6 +147,4 @@ public sealed class PostgresDoctor
                 LoginOutcome.Unreachable,
             _ => LoginOutcome.Refused,
         };
-
-    private static string Describe(Exception e) => e is NpgsqlException error ? SqlErrors.Describe(error) : e.Message;
 }

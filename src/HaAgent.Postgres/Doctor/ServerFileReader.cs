@@ -68,15 +68,8 @@ public sealed class ServerFileReader
     }
 
     /// <summary>Returns the end of the postmaster's output and of the logging collector's current file.</summary>
-    public string ReadLog()
-    {
-        var index = GetDataPath("current_logfiles");
-        var collected = File.Exists(index)
-            ? File.ReadLines(index).FirstOrDefault(line => line.StartsWith("stderr ", StringComparison.Ordinal))
-            : null;
-        return ReadTail(_context.Options.PostmasterLog)
-            + (collected is null ? "" : ReadTail(GetDataPath(collected["stderr ".Length..])));
-    }
+    public string ReadLog() =>
+        ReadTail(_context.Options.PostmasterLog) + (_context.FindCollectorLog() is { } path ? ReadTail(path) : "");
 
     private string GetDataPath(string path) => Path.Combine(_context.DataDirectory, path);
 

@@ -25,6 +25,10 @@ internal static class AtomicFile
     public static void Write(string path, string content, UnixFileMode mode = OwnerOnly) =>
         Write(path, System.Text.Encoding.UTF8.GetBytes(content), mode, ownerTemplate: null);
 
+    /// <summary>Writes a file of the data directory, with the mode that PostgreSQL would give it.</summary>
+    public static void WriteData(string path, string content, string dataDirectory) =>
+        Write(path, content, GetDefaultMode(path, dataDirectory));
+
     /// <summary>Replaces an existing file of another program, and keeps the file's owner, group and mode.</summary>
     /// <inheritdoc cref="Write(string, string, UnixFileMode)" path="/exception"/>
     public static void Replace(string path, byte[] content) =>
@@ -34,18 +38,7 @@ internal static class AtomicFile
     {
         var temporary = path + TemporarySuffix;
         File.Delete(temporary);
-        using (
-            var file = new FileStream(
-                temporary,
-                new FileStreamOptions
-                {
-                    Mode = FileMode.CreateNew,
-                    Access = FileAccess.Write,
-                    Share = FileShare.None,
-                    UnixCreateMode = OwnerOnly,
-                }
-            )
-        )
+        using (var file = UnixFileSystem.CreateFile(temporary, OwnerOnly))
         {
             if (ownerTemplate is not null)
             {
@@ -167,18 +160,7 @@ internal static class AtomicFile
     private static bool ContainsPassword(string content) =>
         content.Contains("password=", StringComparison.OrdinalIgnoreCase);
 
-    private static UnixFileMode ReadUmask()
-    {
-        // umask(2) cannot read the mask without changing it for all threads, so use /proc.
-        const string Field = "Umask:";
-        foreach (var line in File.ReadLines("/proc/self/status"))
-        {
-            if (line.StartsWith(Field, StringComparison.Ordinal))
-            {
-                return (UnixFileMode)Convert.ToInt32(line[Field.Length..].Trim(), 8);
-            }
-        }
-
-        return UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
-    }
+    /// <summary>umask(2) cannot read the mask without changing it for all threads, so use <c>/proc</c>.</summary>
+    private static UnixFileMode ReadUmask() =>
+        (UnixFileMode)Convert.ToInt32(ProcFs.ReadField(Environment.ProcessId, "status", "Umask") ?? "026", 8);
 }

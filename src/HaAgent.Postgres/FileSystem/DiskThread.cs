@@ -56,6 +56,19 @@ internal sealed class DiskThread : IDisposable
         }
     }
 
+    /// <summary>Like <see cref="RunAsync"/>, but returns the default value after an I/O error or a timeout.</summary>
+    public async Task<T?> TryRunAsync<T>(Func<T> operation, TimeSpan timeout)
+    {
+        try
+        {
+            return await RunAsync(operation, timeout).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return default;
+        }
+    }
+
     /// <summary>
     /// Lets the thread exit after the queued work. Does not wait for the thread, because the disk may hang.
     /// </summary>

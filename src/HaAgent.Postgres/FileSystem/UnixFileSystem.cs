@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using HaAgent.Guard.Linux;
 using HaAgent.Linux;
 using HaAgent.Model.Server;
 
 namespace HaAgent.Postgres.FileSystem;
 
 /// <summary>File system operations that the .NET base library does not provide.</summary>
-internal static unsafe class UnixFileSystem
+internal static class UnixFileSystem
 {
     /// <summary>Whether this process can create files in the directory.</summary>
     public static bool IsDirectoryWritable(string directory) => Libc.access(directory, Libc.W_OK | Libc.X_OK) == 0;
@@ -38,6 +39,26 @@ internal static unsafe class UnixFileSystem
 
         CreatePrivateDirectories(Path.GetDirectoryName(path)!); // The recursion ends at "/", which always exists.
         Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+    }
+
+    /// <summary>Creates a file with the given permission bits, less the umask, and opens it for writing.</summary>
+    public static FileStream CreateFile(string path, UnixFileMode permissions, FileMode mode = FileMode.CreateNew) =>
+        new(
+            path,
+            new FileStreamOptions
+            {
+                Mode = mode,
+                Access = FileAccess.Write,
+                UnixCreateMode = permissions,
+            }
+        );
+
+    public static void DeleteDirectoryIfExists(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            Directory.Delete(path, recursive: true);
+        }
     }
 
     public static bool IsFileWritable(string file) => Libc.access(file, Libc.W_OK) == 0;
@@ -105,11 +126,7 @@ internal static unsafe class UnixFileSystem
     public static uint CurrentUserId => Libc.geteuid();
 
     /// <summary>Returns the path with all symbolic links resolved, or null if the path does not exist.</summary>
-    public static string? GetRealPath(string path)
-    {
-        var buffer = stackalloc byte[Libc.PATH_MAX];
-        return Libc.realpath(path, buffer) != null ? Marshal.PtrToStringUTF8((nint)buffer) : null;
-    }
+    public static string? GetRealPath(string path) => DataDirectoryKey.GetRealPath(path);
 
     /// <summary>
     /// Atomically creates or replaces a file with a hard link to another, or else with a flushed copy of it.

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Text.RegularExpressions;
 
 namespace HaAgent.Postgres.Introspection;
 
@@ -6,7 +6,7 @@ namespace HaAgent.Postgres.Introspection;
 /// Parses connection settings as libpq does: from a connection string, with the <c>PG*</c> environment variables as
 /// defaults.
 /// </summary>
-public static class LibpqSettings
+public static partial class LibpqSettings
 {
     private static readonly (string Key, string Variable)[] EnvironmentVariables =
     [
@@ -107,54 +107,27 @@ public static class LibpqSettings
     /// </summary>
     private static Dictionary<string, string>? ParseKeywordValues(string text)
     {
+        var match = KeywordValues().Match(text);
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);
-        var i = 0;
-        while (true)
+        foreach (var (key, value) in match.Groups["key"].Captures.Zip(match.Groups["value"].Captures))
         {
-            SkipWhiteSpace();
-            if (i == text.Length)
-            {
-                return settings;
-            }
-
-            var equals = text.IndexOf('=', i);
-            if (equals < 0 || text[i..equals].Trim() is not { Length: > 0 } key || key.Any(char.IsWhiteSpace))
-            {
-                return null;
-            }
-
-            i = equals + 1;
-            SkipWhiteSpace();
-            if (ReadValue() is not { } value)
-            {
-                return null;
-            }
-
-            settings[key] = value;
+            settings[key.Value] = EscapedCharacter().Replace(value.Value, "$1");
         }
 
-        void SkipWhiteSpace()
-        {
-            while (i < text.Length && char.IsWhiteSpace(text[i]))
-            {
-                i++;
-            }
-        }
-
-        string? ReadValue()
-        {
-            var value = new StringBuilder();
-            var isQuoted = i < text.Length && text[i] == '\'';
-            i += isQuoted ? 1 : 0;
-            while (i < text.Length && (isQuoted ? text[i] != '\'' : !char.IsWhiteSpace(text[i])))
-            {
-                i += text[i] == '\\' && i + 1 < text.Length ? 1 : 0;
-                value.Append(text[i++]);
-            }
-
-            var isClosed = !isQuoted || i < text.Length;
-            i += isQuoted ? 1 : 0;
-            return isClosed ? value.ToString() : null;
-        }
+        return match.Success ? settings : null;
     }
+
+    [GeneratedRegex(
+        """
+            \A (?> \s* (?<key>[^\s=]+) \s* = (?>\s*)
+                   (?: ' (?<value>(?:\\.|[^'\\])*) '    # quoted
+                     | (?!') (?<value>(?:\\.|\S)*) )    # or up to the next space
+            )* \s* \z
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline
+    )]
+    private static partial Regex KeywordValues();
+
+    [GeneratedRegex(@"\\(.)", RegexOptions.Singleline)]
+    private static partial Regex EscapedCharacter();
 }

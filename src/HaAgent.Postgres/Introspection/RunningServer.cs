@@ -60,20 +60,6 @@ public sealed record RunningServer(
     )
     {
         ArgumentNullException.ThrowIfNull(connectionOptions);
-        var (version, settings, replicationUser) = await QueryAsync(connectionOptions, clock, cancellationToken);
-        return new RunningServer(version, settings, replicationUser, FindBinDirectory(settings["data_directory"]));
-    }
-
-    private static async Task<(
-        PostgresVersion Version,
-        ImmutableSortedDictionary<string, string> Settings,
-        string? ReplicationUser
-    )> QueryAsync(
-        IReadOnlyDictionary<string, string> connectionOptions,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
-    {
         try
         {
             await using var session = await SqlSession.OpenAsync(
@@ -90,14 +76,16 @@ public sealed record RunningServer(
             var version = await session.QueryAsync(PostgresQueries.VersionNumber);
             var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings);
             var users = await session.QueryAsync(PostgresQueries.ReplicationUsers);
-            return (
+            var values = settings.ToImmutableSortedDictionary(
+                row => (string)row[0]!,
+                row => row[1] as string ?? "",
+                StringComparer.OrdinalIgnoreCase
+            );
+            return new RunningServer(
                 new PostgresVersion((int)version[0][0]!),
-                settings.ToImmutableSortedDictionary(
-                    row => (string)row[0]!,
-                    row => row[1] as string ?? "",
-                    StringComparer.OrdinalIgnoreCase
-                ),
-                users is [[string onlyUser]] ? onlyUser : null
+                values,
+                users is [[string onlyUser]] ? onlyUser : null,
+                FindBinDirectory(values["data_directory"])
             );
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text;
+using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
@@ -8,7 +8,7 @@ using HaAgent.Postgres.Versions;
 namespace HaAgent.Postgres.Libpq;
 
 /// <summary>Builds libpq connection strings in keyword/value form.</summary>
-internal static class ConnInfo
+internal static partial class ConnInfo
 {
     /// <summary>The keywords that are written, in output order. All others are omitted.</summary>
     private static readonly string[] KeywordOrder =
@@ -143,44 +143,17 @@ internal static class ConnInfo
         options.TryAdd("options", "-c default_transaction_read_only=off");
     }
 
-    public static string Render(IReadOnlyDictionary<string, string> options)
-    {
-        var text = new StringBuilder();
-        foreach (var key in KeywordOrder)
-        {
-            if (options.TryGetValue(key, out var value))
-            {
-                text.Append(text.Length == 0 ? "" : " ").Append(key).Append('=').Append(Quote(value));
-            }
-        }
-
-        return text.ToString();
-    }
+    public static string Render(IReadOnlyDictionary<string, string> options) =>
+        string.Join(' ', KeywordOrder.Where(options.ContainsKey).Select(key => $"{key}={Quote(options[key])}"));
 
     /// <summary>
     /// Escapes quotes, backslashes and white space. An empty value must be quoted, or libpq would use the next keyword
     /// as the value.
     /// </summary>
-    private static string Quote(string value)
-    {
-        if (value.Length == 0)
-        {
-            return "''";
-        }
+    private static string Quote(string value) => value.Length == 0 ? "''" : SpecialCharacter().Replace(value, @"\$0");
 
-        var quoted = new StringBuilder();
-        foreach (var c in value)
-        {
-            if (c is '\'' or '\\' || char.IsWhiteSpace(c))
-            {
-                quoted.Append('\\');
-            }
-
-            quoted.Append(c);
-        }
-
-        return quoted.ToString();
-    }
+    [GeneratedRegex(@"['\\\s]")]
+    private static partial Regex SpecialCharacter();
 }
 
 /// <summary>

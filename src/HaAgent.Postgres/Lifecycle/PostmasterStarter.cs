@@ -25,10 +25,6 @@ internal sealed class PostmasterStarter(
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often the PID file is read. With inotify, polling is only a fallback.</summary>
-    private static readonly TimeSpan PollIntervalWithoutWatch = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(500);
-
     /// <summary>Starts the server unless it is already running, and waits until it is ready.</summary>
     /// <param name="spawnDeadline">The latest time at which the postmaster may be spawned.</param>
     /// <param name="timeout">How long to wait for the server to become ready.</param>
@@ -56,15 +52,7 @@ internal sealed class PostmasterStarter(
             await context.PgCtl.EndLastRequestAsync();
             return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
-        catch (IOException e)
-        {
-            return Failed(e.Message);
-        }
-        catch (UnauthorizedAccessException e)
-        {
-            return Failed(e.Message);
-        }
-        catch (FormatException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             return Failed(e.Message);
         }
@@ -160,7 +148,7 @@ internal sealed class PostmasterStarter(
             }
         }
 
-        return context.Layout.ValidateForStart(context.Configuration);
+        return context.Layout.ValidateForStart(context.Configuration)?.Text;
     }
 
     private void PrepareSyncStandbyNames(StartPlan plan)
@@ -311,14 +299,7 @@ internal sealed class PostmasterStarter(
                 return new StartResult(StartOutcome.StillStarting, "the server is still starting up");
             }
 
-            var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
-            await TaskWait.WaitForAnyAsync(
-                context.Clock,
-                remaining < interval ? remaining : interval,
-                cancellationToken,
-                exited,
-                changed ?? exited
-            );
+            await FileWatch.WaitAsync(changed, exited, remaining, context.Clock, cancellationToken);
         }
     }
 
@@ -338,13 +319,9 @@ internal sealed class PostmasterStarter(
             await catalogs.GetForRunningServerAsync(session);
             await new ReloadReporter(session, context).BackUpAcceptedFilesAsync();
         }
-        catch (NpgsqlException e)
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
             PgLog.StepFailed(context.Log, "reading the settings of the started server", SqlErrors.Describe(e));
-        }
-        catch (TimeoutException e)
-        {
-            PgLog.StepFailed(context.Log, "reading the settings of the started server", e.Message);
         }
     }
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Slots;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
-using Npgsql;
 
 namespace HaAgent.Postgres.Lifecycle;
 
@@ -57,7 +57,7 @@ internal sealed class ServerCommands(ServerContext context)
             }
 
             var current = (ProcScan.GetCpuTicks(pid), ProcScan.GetBytesWritten(pid));
-            if (current == previous && !ProcScan.IsBlockedOnDisk(pid))
+            if (current == previous && !ProcFs.IsBlockedOnDisk(pid))
             {
                 return false;
             }

@@ -104,13 +104,8 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
     {
         var path = Path.Combine(context.DataDirectory, "promote");
         var killCount = context.Postmaster.KillCount;
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            UnixCreateMode = AtomicFile.GetDefaultMode(path, context.DataDirectory),
-        };
-        await new FileStream(path, options).DisposeAsync();
+        var mode = AtomicFile.GetDefaultMode(path, context.DataDirectory);
+        await UnixFileSystem.CreateFile(path, mode, FileMode.Create).DisposeAsync();
         _mayBeRequested = true;
         conflicts.Start();
         if (WriteDeadline.HasPassed(context.Clock, deadline) || context.Postmaster.KillCount != killCount)

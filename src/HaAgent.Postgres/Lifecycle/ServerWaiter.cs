@@ -15,8 +15,6 @@ namespace HaAgent.Postgres.Lifecycle;
 internal sealed class ServerWaiter(ServerContext context)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan PollIntervalWithoutWatch = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A walsender that sends nothing for this long during a shutdown is considered hung.</summary>
     private static readonly TimeSpan WalSenderStallTimeout = TimeSpan.FromSeconds(2);
@@ -74,11 +72,10 @@ internal sealed class ServerWaiter(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        FileWatch? watch = null;
         try
         {
             var path = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-            watch = await context.Disk.RunAsync(
+            using var watch = await context.Disk.RunAsync(
                 () => FileWatch.TryCreate(path, context.Events),
                 GetRemainingTime(deadline)
             );
@@ -87,10 +84,6 @@ internal sealed class ServerWaiter(ServerContext context)
         catch (TimeoutException)
         {
             return false; // The disk is not responding.
-        }
-        finally
-        {
-            watch?.Dispose();
         }
     }
 
@@ -207,17 +200,11 @@ internal sealed class ServerWaiter(ServerContext context)
     }
 
     /// <summary>Returns whether the control file shows that recovery has ended. False if the disk hangs.</summary>
-    public async Task<bool> IsPromotedAsync()
-    {
-        try
-        {
-            return await ReadControlStateAsync(context.Now + WakeUpTimeout) == ControlState.InProduction;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
-    }
+    public Task<bool> IsPromotedAsync() =>
+        context.Disk.TryRunAsync(
+            () => PgControlFile.Read(context.DataDirectory).State == ControlState.InProduction,
+            WakeUpTimeout
+        );
 
     /// <summary>Makes the startup process, if there is one, stop waiting for WAL.</summary>
     /// <remarks>
@@ -260,14 +247,7 @@ internal sealed class ServerWaiter(ServerContext context)
                 return false;
             }
 
-            var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
-            await TaskWait.WaitForAnyAsync(
-                context.Clock,
-                remaining < interval ? remaining : interval,
-                cancellationToken,
-                exited,
-                changed ?? exited
-            );
+            await FileWatch.WaitAsync(changed, exited, remaining, context.Clock, cancellationToken);
         }
     }
 
@@ -279,11 +259,7 @@ internal sealed class ServerWaiter(ServerContext context)
                 await context.Disk.RunAsync(() => PgControlFile.Read(context.DataDirectory), GetRemainingTime(deadline))
             ).State;
         }
-        catch (IOException)
-        {
-            return null;
-        }
-        catch (UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
         }

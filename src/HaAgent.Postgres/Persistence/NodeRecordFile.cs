@@ -137,8 +137,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             throw new FormatException(problem);
         }
 
-        // Earlier versions did not record the cluster.
-        if (root.TryGetProperty("cluster", out var owner) && ParseString(owner) != cluster)
+        if (ParseString(root.GetProperty("cluster")) != cluster)
         {
             return null;
         }

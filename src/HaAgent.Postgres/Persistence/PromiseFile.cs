@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -13,7 +14,7 @@ namespace HaAgent.Postgres.Persistence;
 /// <remarks>
 /// The first line holds the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
 /// duration, and the leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the
-/// full duration applies again. The second line names the cluster; earlier versions did not write it.
+/// full duration applies again. The second line names the cluster.
 /// </remarks>
 /// <param name="cluster">
 /// The namespace and scope, as in <c>/service/demo/</c>. A promise that was given in another cluster is ignored.
@@ -49,12 +50,12 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
             var lines = content.Trim().Split('\n', 2);
             var parts = lines[0].Split(' ', 4);
             var (until, duration) = (new Instant(ParseTicks(parts[1])), TimeSpan.FromTicks(ParseTicks(parts[2])));
-            if (lines is [_, ['/', .., '/'] owner] && owner != cluster)
+            if (lines[1] is ['/', .., '/'] owner && owner != cluster)
             {
                 return null;
             }
 
-            var end = parts[0] == ReadBootId() ? until : now + duration;
+            var end = parts[0] == ProcFs.ReadBootId() ? until : now + duration;
             return end <= now + MaxDuration && PrintableText.IsName(parts[3])
                 ? new FailsafePromise(new NodeName(parts[3]), now, end)
                 : new FailsafePromise(NodeName.None, now, now + FallbackDuration);
@@ -98,7 +99,7 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
                 _file.Write(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{ReadBootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n{cluster}\n"
+                        $"{ProcFs.ReadBootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n{cluster}\n"
                     )
                 );
             }
@@ -134,6 +135,4 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
     }
 
     private static long ParseTicks(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
-
-    private static string ReadBootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 }

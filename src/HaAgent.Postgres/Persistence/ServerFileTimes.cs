@@ -1,4 +1,3 @@
-using System.Globalization;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Wal;
 
@@ -32,8 +31,7 @@ public static class ServerFileTimes
             return null;
         }
 
-        var last = end.Value - 1;
-        var number = string.Create(CultureInfo.InvariantCulture, $"{last >> 32:X8}{(uint)last / sample.Length:X8}");
+        var number = WalSegment.GetName(default, end.Value - 1, (ulong)sample.Length)[TimelineDigits..];
         return segments
             .Where(file => file.Name[TimelineDigits..NameLength] == number)
             .Select(file => (DateTimeOffset?)file.LastWriteTimeUtc)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Authentication;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using Npgsql;
@@ -181,14 +182,13 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         CancellationToken cancellationToken
     )
     {
-        using var timeout = new CancellationTokenSource(ResponseTimeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        using var timeout = new TimeoutScope(ResponseTimeout, clock, cancellationToken);
         try
         {
-            _session ??= await OpenAsync(linked.Token);
+            _session ??= await OpenAsync(timeout.Token);
             var stream = _session.TakeStream();
-            await SimpleQueryProtocol.SendAsync(stream, commands, linked.Token);
-            return await ReadRowsAsync(stream, harmlessErrors, linked.Token);
+            await SimpleQueryProtocol.SendAsync(stream, commands, timeout.Token);
+            return await ReadRowsAsync(stream, harmlessErrors, timeout.Token);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -1,44 +1,18 @@
 using System.Net;
-using HaAgent.Model.Formats;
+using System.Text.RegularExpressions;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Preflight;
 
-/// <summary>
-/// Finds <c>pg_hba.conf</c> rules under which the other members could not replicate from this one, or could not run
-/// <c>pg_rewind</c> against it. A rule whose effect is unknown is assumed to accept the connection.
-/// </summary>
+/// <summary>Warns if <c>pg_hba.conf</c> has no rule at all for the replication user or the rewind user.</summary>
 /// <remarks>
-/// The addresses of the other members are not in the configuration. This member's own address stands in for them,
-/// because members usually share a network and their rules.
+/// This finds a forgotten rule before there is a server. Whether networks, TLS and passwords fit is left to the real
+/// logins of <c>haagentctl doctor</c>.
 /// </remarks>
-internal sealed class HbaCheck
+internal static partial class HbaCheck
 {
-    private static readonly string[] PasswordMethods = ["scram-sha-256", "md5", "password"];
-
     /// <summary>The rules for TCP connections that initdb creates.</summary>
-    private static readonly string[] InitDbRules =
-    [
-        "host all all 127.0.0.1/32 trust",
-        "host all all ::1/128 trust",
-        "host replication all 127.0.0.1/32 trust",
-        "host replication all ::1/128 trust",
-    ];
-
-    private readonly string _origin;
-    private readonly List<HbaRule> _rules;
-    private readonly IPAddress? _ownAddress;
-    private readonly bool _mayOfferTls;
-
-    private HbaCheck(PostgresEffectiveConfiguration configuration, string origin, IEnumerable<string> lines)
-    {
-        _origin = origin;
-        _rules = HbaRule.Parse(lines);
-        _ownAddress = GetSourceAddress(configuration.Local.ConnectAddress.Host);
-        _mayOfferTls = configuration.GetParameters(isPrimary: true).GetValueOrDefault("ssl") is { } ssl
-            ? ValueParsers.ParseBool(ssl) != false
-            : !WouldRunInitDb(configuration.Local) || configuration.CustomConf is not null;
-    }
+    private static readonly string[] InitDbRules = ["host all,replication all localhost trust"];
 
     /// <summary>Returns one warning for each kind of connection that the rules of a primary would refuse.</summary>
     public static IEnumerable<string> GetWarnings(PostgresEffectiveConfiguration configuration)
@@ -48,19 +22,28 @@ internal sealed class HbaCheck
             return [];
         }
 
-        var check = new HbaCheck(configuration, origin, lines);
         var options = configuration.Local;
         string?[] warnings =
         [
-            check.Check(options.Replication, database: null, "Replicas could not be created or stream WAL"),
+            Check(options.Replication, database: null, "Replicas could not be created or stream WAL"),
             configuration.UsePgRewind
-                ? check.Check(options.Rewind, configuration.Database, "pg_rewind could not rewind a former primary")
+                ? Check(options.Rewind, configuration.Database, "pg_rewind could not rewind a former primary")
                 : null,
             Path.IsPathRooted(origin) && MayNeedGssEncryption(configuration, lines)
                 ? $"{origin}: has hostgssenc rules. If the agent's local login depends on one, set postgresql.authentication.superuser.gssencmode to prefer."
                 : null,
         ];
         return warnings.OfType<string>();
+
+        string? Check(UserCredentials credentials, string? database, string consequence)
+        {
+            var user = credentials.Username ?? Environment.UserName;
+            var connections = database is null ? "replication connections" : $"connections to the database {database}";
+            return lines.Any(line => MayAccept(line, database, user, IsLoopback(options.ConnectAddress.Host)))
+                ? null
+                : $"{origin}: no rule accepts {connections} of the user {user} from other members. {consequence}. "
+                    + $"Add a rule such as \"host {database ?? "replication"} {user} NETWORK scram-sha-256\".";
+        }
     }
 
     private static bool MayNeedGssEncryption(PostgresEffectiveConfiguration configuration, IEnumerable<string> lines) =>
@@ -118,72 +101,35 @@ internal sealed class HbaCheck
     private static bool WouldRunInitDb(PostgresOptions options) =>
         options is { HasBootstrapSection: true, BootstrapMethod: null } && IsDataDirectoryMissing(options);
 
-    /// <summary>Returns the address from which this member connects to others, or null if it is unknown.</summary>
-    private static IPAddress? GetSourceAddress(string host) =>
-        host switch
-        {
-            "0.0.0.0" or "::" => null,
-
-            // Linux uses 127.0.0.1 as the source of a connection to any IPv4 loopback address.
-            "localhost" or ['1', '2', '7', '.', ..] => IPAddress.Loopback,
-            _ => IPAddress.TryParse(host, out var address) ? address : null,
-        };
-
-    private string? Check(UserCredentials credentials, string? database, string consequence)
+    /// <param name="database">Null for physical replication, which the keyword <c>all</c> does not match.</param>
+    private static bool MayAccept(string rule, string? database, string user, bool isClusterOnLoopback)
     {
-        var user = credentials.Username ?? Environment.UserName;
-
-        // A member's own rules may list only the other members, each by its address.
-        var addresses = _rules
-            .Select(rule => rule.SingleAddress)
-            .Where(address => address is not null && !IPAddress.IsLoopback(address))
-            .Append(_ownAddress);
-        var methods = addresses
-            .SelectMany(address =>
-                GetTlsChoices(credentials).Select(tls => new HbaClient(user, database, address, tls))
-            )
-            .SelectMany(FindAcceptingMethods)
-            .ToList();
-        var connection = database is null ? "replication connections" : $"connections to the database {database}";
-        if (methods.Count == 0)
+        string[] fields = [.. Field().Matches(rule).Select(match => match.Value).TakeWhile(field => field != "#")];
+        if (fields is not [not "local", var databases, var users, var address, .., not "reject"])
         {
-            var source = _ownAddress is null ? "other hosts" : $"this member's network (such as {_ownAddress})";
-            return $"{_origin}: no rule accepts {connection} of the user {user} from {source}. {consequence}. "
-                + $"Add a rule such as \"host {database ?? "replication"} {user} NETWORK scram-sha-256\"{GetTlsAdvice()}.";
+            return fields is ["include" or "include_if_exists" or "include_dir", ..];
         }
 
-        return credentials.Password is null && methods.TrueForAll(PasswordMethods.Contains)
-            ? $"{_origin}: {connection} of the user {user} need a password, but postgresql.authentication has none for that user. {consequence}."
-            : null;
+        string[] sameUser = user == database ? ["sameuser"] : [];
+        string[] databaseNames = database is null
+            ? ["replication"]
+            : [database, "all", "samerole", "samegroup", .. sameUser];
+        return MayName(databases, databaseNames)
+            && MayName(users, [user, "all"])
+            && (isClusterOnLoopback || !IsLoopback(address));
     }
 
-    private string GetTlsAdvice() =>
-        !_mayOfferTls && _rules.Exists(rule => rule.RequiresTls) ? ", or set ssl to on for the hostssl rules" : "";
+    /// <summary>The prefixes mark a file of names, the members of a role, and a regular expression.</summary>
+    private static bool MayName(string list, string[] names) =>
+        list.Split(',')
+            .Select(item => item.Trim().Trim('"'))
+            .Any(item => item is ['@' or '+' or '/', ..] || names.Contains(item));
 
-    /// <summary>Returns whether libpq tries to connect with TLS, without it, or both.</summary>
-    private bool[] GetTlsChoices(UserCredentials credentials) =>
-        credentials.ConnectionOptions.GetValueOrDefault("sslmode") switch
-        {
-            "disable" => [false],
-            "require" or "verify-ca" or "verify-full" => [true],
-            _ => _mayOfferTls ? [true, false] : [false],
-        };
+    private static bool IsLoopback(string host) =>
+        host == "localhost"
+        || (IPAddress.TryParse(host.Split('/')[0], out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Returns the methods of the rules that may accept the client. The first matching rule decides.</summary>
-    private IEnumerable<string> FindAcceptingMethods(HbaClient client)
-    {
-        foreach (var rule in _rules)
-        {
-            var match = rule.Match(client);
-            if (match != HbaMatch.No && rule.Method != "reject")
-            {
-                yield return rule.Method;
-            }
-
-            if (match == HbaMatch.Yes)
-            {
-                yield break;
-            }
-        }
-    }
+    /// <summary>Matches the start of a comment, or a field. A field continues after a comma, and in quotes.</summary>
+    [GeneratedRegex("""#|(?:"[^"]*"|,\s*|[^\s",#])+""")]
+    private static partial Regex Field();
 }

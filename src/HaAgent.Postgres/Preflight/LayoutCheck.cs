@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.FileSystem;
@@ -26,20 +27,13 @@ internal static class LayoutCheck
     /// A description of the first problem, or null if there is none. Also null if a server is already running, because
     /// the agent must then start in order to manage that server.
     /// </returns>
-    public static string? FindProblem(
+    public static LayoutProblem? FindProblem(
         PostgresOptions options,
         JsonObject dynamicConfig,
         string debianConfigRoot = DebianConfigRoot
     )
     {
-        if (
-            ProcScan
-                .FindServerProcesses([
-                    options.DataDirectory,
-                    UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory,
-                ])
-                .Count > 0
-        )
+        if (IsServerRunning(options))
         {
             return null;
         }
@@ -67,21 +61,25 @@ internal static class LayoutCheck
     /// </summary>
     public static ConfigurationException? FindProblemAsException(PostgresOptions options, JsonObject dynamicConfig)
     {
-        if (FindProblem(options, dynamicConfig) is not { } text)
+        if (FindProblem(options, dynamicConfig) is not var (text, setting))
         {
             return null;
         }
 
-        return text.StartsWith("postgresql.", StringComparison.Ordinal)
-            ? ConfigurationException.WithMessage(text.Split(' ')[0], value: null, text + ".")
+        return setting is not null
+            ? ConfigurationException.WithMessage(setting, value: null, text + ".")
             : new ConfigurationException(text + ".");
     }
+
+    public static bool IsServerRunning(PostgresOptions options) =>
+        ProcScan.FindServerProcesses([options.DataDirectory, DataDirectoryKey.Resolve(options.DataDirectory)]).Count
+        > 0;
 
     /// <summary>
     /// For a data directory without configuration files, checks whether Debian keeps those files in a separate
     /// directory. Returns a message that names that directory, or null if there is none.
     /// </summary>
-    private static string? CheckDebianConfigDirectory(PostgresOptions options, string debianConfigRoot)
+    private static LayoutProblem? CheckDebianConfigDirectory(PostgresOptions options, string debianConfigRoot)
     {
         var skipInaccessible = new EnumerationOptions { IgnoreInaccessible = true };
         var directories = Directory.Exists(debianConfigRoot)
@@ -95,8 +93,11 @@ internal static class LayoutCheck
                 && ConfigLayoutValidator.IsSameDirectory(dataDirectory, options.DataDirectory)
             )
                 is { } found
-            ? $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. "
-                + $"The configuration of '{options.DataDirectory}' is in {found}. Set postgresql.config_dir to that directory"
+            ? new(
+                $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. "
+                    + $"The configuration of '{options.DataDirectory}' is in {found}. Set postgresql.config_dir to that directory",
+                "postgresql.config_dir"
+            )
             : null;
     }
 

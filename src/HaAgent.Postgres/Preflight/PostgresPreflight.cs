@@ -43,8 +43,8 @@ public static class PostgresPreflight
         }
 
         var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
-        CheckDataDirectory(options, problems);
-        CheckPassFile(options, problems);
+        problems.Add("postgresql.data_dir", options.DataDirectory, CheckDataDirectory(options.DataDirectory));
+        problems.Add("postgresql.pgpass", options.PassFile, CheckPassFile(options));
         CheckExecutables(configuration, problems);
         if (problems.Count == 0)
         {
@@ -60,99 +60,66 @@ public static class PostgresPreflight
         return problems;
     }
 
-    private static void CheckDataDirectory(PostgresOptions options, List<ConfigurationException> problems)
+    /// <summary>Adds a problem of a setting, unless <paramref name="remedy"/> is null.</summary>
+    private static void Add(this List<ConfigurationException> problems, string setting, string value, string? remedy)
     {
-        const string Setting = "postgresql.data_dir";
-        var path = options.DataDirectory;
+        if (remedy is not null)
+        {
+            problems.Add(new ConfigurationException(setting, value, remedy));
+        }
+    }
+
+    private static string? CheckDataDirectory(string path)
+    {
         if (UnixFileSystem.Stat(path) is not var (owner, mode))
         {
             var parent = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(path)!);
-            if (!UnixFileSystem.IsDirectoryWritable(parent))
-            {
-                problems.Add(
-                    new ConfigurationException(
-                        Setting,
-                        path,
-                        $"does not exist and cannot be created: {parent} is not writable for this user. Create an empty data directory owned by this user."
-                    )
-                );
-            }
+            return UnixFileSystem.IsDirectoryWritable(parent)
+                ? null
+                : $"does not exist and cannot be created: {parent} is not writable for this user. Create an empty data directory owned by this user.";
+        }
 
-            return;
+        if (!Directory.Exists(path))
+        {
+            return "is not a directory.";
+        }
+
+        if (owner != UnixFileSystem.CurrentUserId)
+        {
+            return $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUserId}. "
+                + "Change the owner, or run the agent as that user.";
         }
 
         const UnixFileMode ForbiddenModeBits =
             UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
-        if (!Directory.Exists(path))
+        if ((mode & ForbiddenModeBits) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
         {
-            problems.Add(new ConfigurationException(Setting, path, "is not a directory."));
+            return $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750.";
         }
-        else if (owner != UnixFileSystem.CurrentUserId)
-        {
-            problems.Add(
-                new ConfigurationException(
-                    Setting,
-                    path,
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUserId}. Change the owner, or run the agent as that user."
-                    )
-                )
-            );
-        }
-        else if ((mode & ForbiddenModeBits) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
-        {
-            problems.Add(
-                new ConfigurationException(
-                    Setting,
-                    path,
-                    $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."
-                )
-            );
-        }
-        else if (!UnixFileSystem.IsDirectoryWritable(path))
-        {
-            problems.Add(
-                new ConfigurationException(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750.")
-            );
-        }
+
+        return UnixFileSystem.IsDirectoryWritable(path)
+            ? null
+            : "is not writable for its owner. Make its mode 0700 or 0750.";
     }
 
-    private static void CheckPassFile(PostgresOptions options, List<ConfigurationException> problems)
+    private static string? CheckPassFile(PostgresOptions options)
     {
-        var directory = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(options.PassFile)!);
         if (Directory.Exists(options.PassFile))
         {
-            problems.Add(
-                new ConfigurationException(
-                    "postgresql.pgpass",
-                    options.PassFile,
-                    "is a directory. Give the path of a file that the agent may write."
-                )
-            );
+            return "is a directory. Give the path of a file that the agent may write.";
         }
-        else if (!UnixFileSystem.IsDirectoryWritable(directory))
+
+        var directory = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(options.PassFile)!);
+        if (!UnixFileSystem.IsDirectoryWritable(directory))
         {
-            problems.Add(
-                new ConfigurationException(
-                    "postgresql.pgpass",
-                    options.PassFile,
-                    $"cannot be written: {directory} is not writable for this user."
-                )
-            );
+            return $"cannot be written: {directory} is not writable for this user.";
         }
-        else if (IsProtectedByStickyBit(options.PassFile, directory) && IsPidFileAbsent(options))
-        {
-            // This is not reported if a server might be running. Otherwise any user could create the password file in
-            // /tmp and so prevent the agent of a running primary from starting.
-            problems.Add(
-                new ConfigurationException(
-                    "postgresql.pgpass",
-                    options.PassFile,
-                    "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
-                )
-            );
-        }
+
+        // This is not reported if a server might be running. Otherwise any user could create the password file in /tmp
+        // and so prevent the agent of a running primary from starting.
+        return IsProtectedByStickyBit(options.PassFile, directory) && IsPidFileAbsent(options)
+            ? "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
+            : null;
     }
 
     /// <summary>
@@ -177,11 +144,9 @@ public static class PostgresPreflight
         if (configuration.BinDirectory is { Length: > 0 } directory && !Directory.Exists(directory))
         {
             problems.Add(
-                new ConfigurationException(
-                    "postgresql.bin_dir",
-                    directory,
-                    "does not exist. Give the directory of the PostgreSQL server executables."
-                )
+                "postgresql.bin_dir",
+                directory,
+                "does not exist. Give the directory of the PostgreSQL server executables."
             );
             return;
         }
@@ -192,11 +157,9 @@ public static class PostgresPreflight
             if (!UnixFileSystem.IsExecutable(path))
             {
                 problems.Add(
-                    new ConfigurationException(
-                        "postgresql.bin_dir",
-                        configuration.BinDirectory,
-                        $"does not contain '{Path.GetFileName(path)}' in '{searchPath}'."
-                    )
+                    "postgresql.bin_dir",
+                    configuration.BinDirectory,
+                    $"does not contain '{Path.GetFileName(path)}' in '{searchPath}'."
                 );
             }
         }
@@ -224,11 +187,9 @@ public static class PostgresPreflight
         if (!PostgresVersion.TryParse(result.Output, out var version))
         {
             problems.Add(
-                new ConfigurationException(
-                    "postgresql.bin_dir",
-                    configuration.BinDirectory,
-                    $"{executable} --version printed no version: {result.ErrorSummary}"
-                )
+                "postgresql.bin_dir",
+                configuration.BinDirectory,
+                $"{executable} --version printed no version: {result.ErrorSummary}"
             );
             return;
         }
@@ -236,30 +197,19 @@ public static class PostgresPreflight
         if (version.Major < PostgresVersion.OldestMajor)
         {
             problems.Add(
-                new ConfigurationException(
-                    "postgresql.bin_dir",
-                    configuration.BinDirectory,
-                    $"contains PostgreSQL {version}; the oldest supported version is {PostgresVersion.OldestMajor}."
-                )
+                "postgresql.bin_dir",
+                configuration.BinDirectory,
+                $"contains PostgreSQL {version}; the oldest supported version is {PostgresVersion.OldestMajor}."
             );
         }
 
-        var versionFile = Path.Combine(options.DataDirectory, "PG_VERSION");
-        if (
-            UnixFileSystem.IsReadable(versionFile)
-            && PostgresVersion.TryParse(
-                await File.ReadAllTextAsync(versionFile, cancellationToken),
-                out var dataVersion
-            )
-            && dataVersion.Major != version.Major
-        )
+        var dataVersion = PostgresVersion.OfDataDirectory(options.DataDirectory);
+        if (dataVersion.IsKnown && dataVersion.Major != version.Major)
         {
             problems.Add(
-                new ConfigurationException(
-                    "postgresql.data_dir",
-                    options.DataDirectory,
-                    $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade the cluster."
-                )
+                "postgresql.data_dir",
+                options.DataDirectory,
+                $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade the cluster."
             );
         }
     }
@@ -270,25 +220,15 @@ public static class PostgresPreflight
     /// </summary>
     private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
     {
-        var canonical = UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory;
-        if (ProcScan.FindServerProcesses([options.DataDirectory, canonical]).Count > 0)
+        if (LayoutCheck.IsServerRunning(options))
         {
             return;
         }
 
-        foreach (var host in options.ListenAddresses.Split(','))
+        var listen = string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}");
+        foreach (var address in options.ListenAddresses.Split(',').Select(ParseListenAddress).OfType<IPAddress>())
         {
-            var address = ParseListenAddress(host);
-            if (address is not null && GetBindError(address, options.Port) is { } bindError)
-            {
-                problems.Add(
-                    new ConfigurationException(
-                        "postgresql.listen",
-                        string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}"),
-                        bindError
-                    )
-                );
-            }
+            problems.Add("postgresql.listen", listen, GetBindError(address, options.Port));
         }
     }
 

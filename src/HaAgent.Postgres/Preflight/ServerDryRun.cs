@@ -244,7 +244,7 @@ public static class ServerDryRun
     /// <summary>Adds a problem unless one with the same setting and path has already been reported.</summary>
     private static void AddIfNew(List<ConfigurationException> problems, string setting, string path, string remedy)
     {
-        if (!problems.Exists(problem => problem.Message.StartsWith($"{setting} = '{path}'", StringComparison.Ordinal)))
+        if (!problems.Exists(problem => problem.Setting == setting && (problem.Value ?? path) == path))
         {
             problems.Add(new ConfigurationException(setting, path, remedy));
         }

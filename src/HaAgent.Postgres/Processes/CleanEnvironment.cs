@@ -21,17 +21,20 @@ internal static class CleanEnvironment
         "LISTEN_FDNAMES",
     };
 
+    public static bool IsWithheld(string name) =>
+        DroppedNames.Contains(name)
+        || Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
     /// <param name="addedVariables">They replace inherited variables. An empty value removes the variable.</param>
-    public static IEnumerable<KeyValuePair<string, string>> Build(IReadOnlyDictionary<string, string> addedVariables)
+    public static IEnumerable<KeyValuePair<string, string>> Build(
+        IReadOnlyDictionary<string, string> addedVariables,
+        Predicate<string> isWithheld
+    )
     {
         foreach (DictionaryEntry entry in Environment.GetEnvironmentVariables())
         {
             var name = (string)entry.Key;
-            if (
-                !addedVariables.ContainsKey(name)
-                && !DroppedNames.Contains(name)
-                && !Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
-            )
+            if (!addedVariables.ContainsKey(name) && !isWithheld(name))
             {
                 yield return new(name, (string?)entry.Value ?? "");
             }

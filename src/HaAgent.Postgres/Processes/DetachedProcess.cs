@@ -1,5 +1,5 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text;
 using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
@@ -38,11 +38,9 @@ internal static unsafe class DetachedProcess
         KernelEvents events
     )
     {
-        List<string> arguments = ["setsid", "--fork", "--wait", .. commandLine];
-        using var argv = new NativeStrings(arguments);
-        using var envp = new NativeStrings([
-            .. CleanEnvironment.Build(environment).Select(variable => $"{variable.Key}={variable.Value}"),
-        ]);
+        var variables = CleanEnvironment.Build(environment, CleanEnvironment.IsWithheld);
+        string?[] argv = ["setsid", "--fork", "--wait", .. commandLine, null];
+        string?[] envp = [.. variables.Select(variable => $"{variable.Key}={variable.Value}"), null];
         var setsidPid = Spawn(setsidPath, argv, envp, outputFile);
         while (!TryReap(setsidPid))
         {
@@ -68,50 +66,40 @@ internal static unsafe class DetachedProcess
         return null;
     }
 
-    private static bool TryReap(int setsidPid)
-    {
-        int status;
-        return Libc.waitpid(setsidPid, &status, Libc.WNOHANG) != 0;
-    }
+    private static bool TryReap(int setsidPid) => Libc.waitpid(setsidPid, status: null, Libc.WNOHANG) != 0;
 
     private static void KillAndReap(int setsidPid)
     {
-        int status;
         // The PID cannot have been reused, because setsid has not been reaped yet.
         _ = Libc.kill(setsidPid, Libc.SIGKILL);
-        _ = Libc.waitpid(setsidPid, &status, 0);
+        _ = Libc.waitpid(setsidPid, status: null, options: 0);
     }
 
-    private static int Spawn(string setsidPath, NativeStrings argv, NativeStrings envp, string outputFile)
+    private static int Spawn(string setsidPath, string?[] argv, string?[] envp, string outputFile)
     {
         const int AppendFlags = Libc.O_WRONLY | Libc.O_CREAT | Libc.O_APPEND;
         var attributes = stackalloc byte[AttributesBytes];
         var actions = stackalloc byte[FileActionsBytes];
         var signals = stackalloc byte[128];
-        ThrowIfFailed(Libc.posix_spawnattr_init(attributes), "posix_spawnattr_init");
-        ThrowIfFailed(Libc.posix_spawn_file_actions_init(actions), "posix_spawn_file_actions_init");
+        ThrowIfFailed(Libc.posix_spawnattr_init(attributes));
+        ThrowIfFailed(Libc.posix_spawn_file_actions_init(actions));
         try
         {
             _ = Libc.sigfillset(signals);
-            ThrowIfFailed(Libc.posix_spawnattr_setsigdefault(attributes, signals), "posix_spawnattr_setsigdefault");
+            ThrowIfFailed(Libc.posix_spawnattr_setsigdefault(attributes, signals));
             _ = Libc.sigemptyset(signals);
-            ThrowIfFailed(Libc.posix_spawnattr_setsigmask(attributes, signals), "posix_spawnattr_setsigmask");
+            ThrowIfFailed(Libc.posix_spawnattr_setsigmask(attributes, signals));
             ThrowIfFailed(
-                Libc.posix_spawnattr_setflags(attributes, Libc.POSIX_SPAWN_SETSIGDEF | Libc.POSIX_SPAWN_SETSIGMASK),
-                "posix_spawnattr_setflags"
+                Libc.posix_spawnattr_setflags(attributes, Libc.POSIX_SPAWN_SETSIGDEF | Libc.POSIX_SPAWN_SETSIGMASK)
             );
+            ThrowIfFailed(Libc.posix_spawn_file_actions_addopen(actions, 0, "/dev/null", Libc.O_RDONLY, 0));
             ThrowIfFailed(
-                Libc.posix_spawn_file_actions_addopen(actions, 0, "/dev/null", Libc.O_RDONLY, 0),
-                "posix_spawn_file_actions_addopen"
+                Libc.posix_spawn_file_actions_addopen(actions, 1, outputFile, AppendFlags, Libc.S_IRUSR | Libc.S_IWUSR)
             );
-            ThrowIfFailed(
-                Libc.posix_spawn_file_actions_addopen(actions, 1, outputFile, AppendFlags, Libc.S_IRUSR | Libc.S_IWUSR),
-                "posix_spawn_file_actions_addopen"
-            );
-            ThrowIfFailed(Libc.posix_spawn_file_actions_adddup2(actions, 1, 2), "posix_spawn_file_actions_adddup2");
+            ThrowIfFailed(Libc.posix_spawn_file_actions_adddup2(actions, 1, 2));
             int pid;
             ThrowIfFailed(
-                Libc.posix_spawn(&pid, setsidPath, actions, attributes, argv.Pointer, envp.Pointer),
+                Libc.posix_spawn(&pid, setsidPath, actions, attributes, argv, envp),
                 $"starting {setsidPath} with output to {outputFile}"
             );
             return pid;
@@ -123,46 +111,11 @@ internal static unsafe class DetachedProcess
         }
     }
 
-    private static void ThrowIfFailed(int error, string operation)
+    private static void ThrowIfFailed(int error, [CallerArgumentExpression(nameof(error))] string operation = "")
     {
         if (error != 0)
         {
             throw new IOException($"{operation} failed: {Marshal.GetPInvokeErrorMessage(error)}");
-        }
-    }
-
-    /// <summary>A null-terminated array of C strings.</summary>
-    private sealed class NativeStrings : IDisposable
-    {
-        private readonly nint[] _strings;
-
-        public NativeStrings(IReadOnlyList<string> strings)
-        {
-            _strings = new nint[strings.Count + 1];
-            Pointer = (nint*)NativeMemory.Alloc((nuint)_strings.Length, (nuint)sizeof(nint));
-            for (var i = 0; i < strings.Count; i++)
-            {
-                var bytes = Encoding.UTF8.GetBytes(strings[i] + '\0');
-                _strings[i] = (nint)NativeMemory.Alloc((nuint)bytes.Length);
-                Marshal.Copy(bytes, 0, _strings[i], bytes.Length);
-            }
-
-            for (var i = 0; i < _strings.Length; i++)
-            {
-                Pointer[i] = _strings[i];
-            }
-        }
-
-        public nint* Pointer { get; }
-
-        public void Dispose()
-        {
-            foreach (var text in _strings)
-            {
-                NativeMemory.Free((void*)text);
-            }
-
-            NativeMemory.Free(Pointer);
         }
     }
 }

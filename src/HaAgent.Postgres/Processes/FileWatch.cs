@@ -42,6 +42,21 @@ internal sealed class FileWatch : IDisposable
     /// </summary>
     public Task Changed => _changed.Task;
 
+    /// <summary>Waits for a change, the exit of the server, the next poll, or the end of the remaining time.</summary>
+    /// <param name="changed">An earlier value of <see cref="Changed"/>; null if there is no watch.</param>
+    public static Task WaitAsync(
+        Task? changed,
+        Task exited,
+        TimeSpan remaining,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        var interval = TimeSpan.FromMilliseconds(changed is null ? 10 : 200);
+        var timeout = remaining < interval ? remaining : interval;
+        return TaskWait.WaitForAnyAsync(clock, timeout, cancellationToken, exited, changed ?? exited);
+    }
+
     public void Dispose()
     {
         _registration.Dispose();

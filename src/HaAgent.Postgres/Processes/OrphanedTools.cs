@@ -1,4 +1,3 @@
-using System.Text;
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
 using HaAgent.Model.Values;
@@ -42,13 +41,18 @@ internal static class OrphanedTools
     public static void Unmark(PostgresOptions options) => GetMarkFile(options).Remove();
 
     /// <summary>Kills the tools and waits for them to exit.</summary>
+    /// <param name="variables">Selects further processes, as in <see cref="KillMarkedAsync"/>.</param>
     /// <returns>The name and PID of each killed process, for the log.</returns>
     /// <exception cref="IOException">
     /// A tool is stuck in the kernel and cannot be killed. The data directory must not be used until the tool exits.
     /// </exception>
-    public static async Task<IReadOnlyList<string>> KillAllAsync(PostgresOptions options, TimeProvider clock)
+    public static async Task<IReadOnlyList<string>> KillAllAsync(
+        PostgresOptions options,
+        TimeProvider clock,
+        params string[] variables
+    )
     {
-        var killed = await KillAsync(() => Find(options), options.DataDirectory, clock);
+        var killed = await KillAsync(SelectTools(options, variables), options.DataDirectory, clock);
         Unmark(options);
         return killed;
     }
@@ -61,25 +65,17 @@ internal static class OrphanedTools
         string variable,
         string dataDirectory,
         TimeProvider clock
-    ) => KillAsync(() => FindMarked(variable, dataDirectory), dataDirectory, clock);
-
-    private static List<(int Pid, string Name)> FindMarked(string variable, string dataDirectory) =>
-        [
-            .. from pid in ProcScan.EnumeratePids()
-            where ReadNullSeparated(pid, "environ").Contains($"{variable}={dataDirectory}")
-            where DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
-            select (pid, Path.GetFileName(ReadNullSeparated(pid, "cmdline").FirstOrDefault("?"))),
-        ];
+    ) => KillAsync(pid => IsMarked(pid, dataDirectory, [variable], runMark: null), dataDirectory, clock);
 
     private static async Task<IReadOnlyList<string>> KillAsync(
-        Func<List<(int Pid, string Name)>> find,
+        Func<int, bool> isTool,
         string dataDirectory,
         TimeProvider clock
     )
     {
         var killed = new List<string>();
         var deadline = Instant.Now(clock) + KillTimeout;
-        while (find() is { Count: > 0 } tools)
+        while (ProcFs.EnumeratePids().Where(isTool).ToDictionary(pid => pid, GetName) is { Count: > 0 } tools)
         {
             foreach (var (pid, name) in tools)
             {
@@ -93,7 +89,7 @@ internal static class OrphanedTools
             if (Instant.Now(clock) >= deadline)
             {
                 throw new IOException(
-                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {dataDirectory} and cannot be killed"
+                    $"{tools.First().Value} (pid {tools.First().Key}) is using {dataDirectory} and cannot be killed"
                 );
             }
 
@@ -105,7 +101,7 @@ internal static class OrphanedTools
 
     /// <summary>Returns the total CPU time, in clock ticks, of the tools that are using the data directory.</summary>
     public static long GetCpuTicks(PostgresOptions options) =>
-        Find(options).Sum(tool => ProcScan.GetCpuTicks(tool.Pid));
+        ProcFs.EnumeratePids().Where(SelectTools(options, [])).Sum(ProcScan.GetCpuTicks);
 
     private static SidecarFile GetMarkFile(PostgresOptions options) => new(options, "running");
 
@@ -121,34 +117,27 @@ internal static class OrphanedTools
         }
     }
 
-    private static List<(int Pid, string Name)> Find(PostgresOptions options)
+    private static Func<int, bool> SelectTools(PostgresOptions options, string[] variables)
     {
-        var (dataDirectory, mark) = (options.DataDirectory, ReadMark(options));
-        var found = new List<(int, string)>();
-        foreach (var pid in ProcScan.EnumeratePids())
-        {
-            if (ReadNullSeparated(pid, "cmdline") is not [var executable, .. var arguments])
-            {
-                continue;
-            }
-
-            var isPostgresTool =
-                ToolNames.Contains(Path.GetFileName(executable))
-                && arguments.Any(argument => RefersToDirectory(argument, dataDirectory))
-                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory);
-            if (isPostgresTool || (mark is not null && ReadNullSeparated(pid, "environ").Contains(mark)))
-            {
-                found.Add((pid, Path.GetFileName(executable)));
-            }
-        }
-
-        return found;
+        var (directory, runMark) = (options.DataDirectory, ReadMark(options));
+        return pid => IsPostgresTool(pid, directory) || IsMarked(pid, directory, variables, runMark);
     }
+
+    private static bool IsPostgresTool(int pid, string dataDirectory) =>
+        ToolNames.Contains(GetName(pid))
+        && ProcFs.ReadList(pid, "cmdline").Any(argument => RefersToDirectory(argument, dataDirectory))
+        && DirectoryMatch.SeesSameDirectory(pid, dataDirectory);
+
+    private static bool IsMarked(int pid, string dataDirectory, string[] variables, string? runMark)
+    {
+        var environment = ProcFs.ReadList(pid, "environ");
+        var namesDirectory = variables.Any(variable => environment.Contains($"{variable}={dataDirectory}"));
+        return environment.Any(entry => entry == runMark)
+            || (namesDirectory && DirectoryMatch.SeesSameDirectory(pid, dataDirectory));
+    }
+
+    private static string GetName(int pid) => Path.GetFileName(ProcFs.ReadList(pid, "cmdline").FirstOrDefault("?"));
 
     private static bool RefersToDirectory(string argument, string dataDirectory) =>
         argument == dataDirectory || argument.EndsWith('=' + dataDirectory, StringComparison.Ordinal);
-
-    /// <summary>Returns an empty array if the process has exited or the file is not readable.</summary>
-    private static string[] ReadNullSeparated(int pid, string file) =>
-        Encoding.UTF8.GetString(ProcScan.ReadProcFile(pid, file)).Split('\0', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -1,6 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Globalization;
 using System.Text;
+using HaAgent.Linux;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Processes;
 
@@ -8,7 +11,7 @@ namespace HaAgent.Postgres.Processes;
 /// A command to run to completion. It is started without a shell, so arguments need no quoting and cannot inject
 /// commands.
 /// </summary>
-internal sealed record Command(string Program, IReadOnlyList<string> Arguments)
+public sealed record Command(string Program, IReadOnlyList<string> Arguments)
 {
     /// <summary>Variables to add to the <see cref="CleanEnvironment"/>.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
@@ -28,6 +31,22 @@ internal sealed record Command(string Program, IReadOnlyList<string> Arguments)
     /// <summary>Receives each line of standard error as it is written. A long line may lack its beginning.</summary>
     public Action<string>? OnErrorLine { get; init; }
 
+    /// <summary>Selects the agent's environment variables that the command does not inherit.</summary>
+    public Predicate<string> IsWithheld { get; init; } = CleanEnvironment.IsWithheld;
+
+    /// <summary>Whether the command writes to the agent's standard output and error instead of to pipes.</summary>
+    public bool InheritsOutput { get; init; }
+
+    /// <summary>Whether no process of the command may outlive the run, even if the agent is frozen or killed.</summary>
+    /// <remarks>
+    /// Such a command runs under <c>timeout</c> from coreutils, which creates a process group and kills it in time. The
+    /// agent kills the group when the command has exited, or on the thread that cancels the run.
+    /// </remarks>
+    public bool IsBounded { get; init; }
+
+    /// <summary>Called after the process tree was killed because of a timeout or a cancellation.</summary>
+    public Action<KilledProcess>? OnKilled { get; init; }
+
     public string Name => Path.GetFileName(Program);
 }
 
@@ -35,9 +54,11 @@ internal sealed record Command(string Program, IReadOnlyList<string> Arguments)
 /// <param name="ExitCode">Null if the command timed out or could not be started.</param>
 /// <param name="Output">The last part of standard output.</param>
 /// <param name="Error">The last part of standard error, or the reason why there is no exit code.</param>
-internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
+public sealed record ProcessResult(int? ExitCode, string Output, string Error)
 {
     public bool Succeeded => ExitCode == 0;
+
+    public bool HasTimedOut { get; init; }
 
     /// <summary>
     /// The maximum number of output characters in <see cref="ErrorSummary"/>: enough for the last lines of output, and
@@ -60,104 +81,164 @@ internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
     }
 }
 
-/// <summary>Runs commands to completion and captures their output.</summary>
-internal sealed class ProcessRunner(TimeProvider clock)
+/// <summary>A process that was sent SIGKILL. If it hangs in the kernel, it may take a long time to exit.</summary>
+/// <param name="Problem">Why some process of its tree could not be signaled; null if all were.</param>
+public sealed record KilledProcess(int Pid, Task Exited, string? Problem);
+
+/// <summary>Starts all child processes of the agent, except for the postmaster.</summary>
+/// <param name="kill">Replaces SIGKILL in tests, to simulate a process that cannot be killed.</param>
+public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = null)
 {
     private const int MaxOutputLength = 256 * 1024;
-    private static readonly TimeSpan StreamCloseTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// Runs the command. After <paramref name="timeout"/>, its process tree is killed and the result has no exit code.
-    /// </summary>
-    /// <exception cref="OperationCanceledException">The call was canceled, and the process tree was killed.</exception>
-    public async Task<ProcessResult> RunAsync(Command command, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        cancellationToken.ThrowIfCancellationRequested();
-        using var process = new Process { StartInfo = CreateStartInfo(command) };
-        try
-        {
-            process.Start();
-        }
-        catch (Win32Exception e)
-        {
-            return new ProcessResult(
-                ExitCode: null,
-                Output: "",
-                $"{command.Program} could not be started: {e.Message}"
-            );
-        }
+    /// <summary>How long to wait for the end of the output, which a daemon may keep open indefinitely.</summary>
+    private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan BoundedOutputTimeout = TimeSpan.FromMilliseconds(100);
 
-        if (command.Input.Length > 0)
-        {
-            await process.StandardInput.WriteAsync(command.Input);
-        }
-
-        process.StandardInput.Close();
-        var output = ReadTailAsync(process.StandardOutput, onLine: null);
-        var error = ReadTailAsync(process.StandardError, command.OnErrorLine);
-        using var timeoutSource = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
-        try
-        {
-            await process.WaitForExitAsync(linked.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            cancellationToken.ThrowIfCancellationRequested();
-            return new ProcessResult(
-                ExitCode: null,
-                await WaitForOutputAsync(output),
-                $"{command.Name} did not finish within {timeout.TotalSeconds:0} s"
-            );
-        }
-
-        return new ProcessResult(process.ExitCode, await WaitForOutputAsync(output), await WaitForOutputAsync(error));
-    }
-
-    internal static ProcessStartInfo CreateStartInfo(Command command)
+    /// <summary>Starts a command, and leaves its supervision to the caller.</summary>
+    /// <exception cref="Win32Exception">The program could not be started.</exception>
+    public static Process Start(Command command)
     {
         var startInfo = new ProcessStartInfo(command.Program, command.Arguments)
         {
-            UseShellExecute = false,
             RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+            RedirectStandardOutput = !command.InheritsOutput,
+            RedirectStandardError = !command.InheritsOutput,
             WorkingDirectory = command.WorkingDirectory ?? "",
         };
         startInfo.Environment.Clear();
-        foreach (var (name, value) in CleanEnvironment.Build(command.Environment))
+        foreach (var (name, value) in CleanEnvironment.Build(command.Environment, command.IsWithheld))
         {
             startInfo.Environment[name] = value;
         }
 
         if (command.UseCLocale)
         {
-            // The agent can parse only untranslated output.
             startInfo.Environment["LC_ALL"] = "C";
             startInfo.Environment["LANG"] = "C";
         }
 
-        return startInfo;
+        var process = Process.Start(startInfo)!; // Null is returned only with UseShellExecute.
+        using var input = process.StandardInput;
+        input.Write(command.Input);
+        return process;
     }
 
     /// <summary>
-    /// Returns the output of a stream, or an empty string if the stream does not end within
-    /// <see cref="StreamCloseTimeout"/>. A daemon that the command started may keep the stream open indefinitely.
+    /// Runs the command. After <paramref name="timeout"/>, its processes are killed and the result has no exit code.
     /// </summary>
-    private async Task<string> WaitForOutputAsync(Task<string> tail)
+    /// <exception cref="OperationCanceledException">The call was canceled, and the processes were killed.</exception>
+    public async Task<ProcessResult> RunAsync(Command command, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var deadline = Instant.Now(clock) + timeout;
+        var launched = command.IsBounded ? WrapInTimeout(command, deadline) : command;
+        cancellationToken.ThrowIfCancellationRequested();
+        if (launched is null)
+        {
+            return new ProcessResult(ExitCode: null, Output: "", "there was no time left to run it");
+        }
+
+        Process process;
         try
         {
-            return await tail.WaitAsync(StreamCloseTimeout, clock);
+            process = Start(launched);
         }
-        catch (TimeoutException)
+        catch (Exception e) when (e is Win32Exception or IOException)
         {
-            return "";
+            return new(ExitCode: null, Output: "", $"{launched.Program} could not be started: {e.Message}");
+        }
+
+        var output = ReadTailAsync(command.InheritsOutput ? StreamReader.Null : process.StandardOutput, onLine: null);
+        var error = ReadTailAsync(
+            command.InheritsOutput ? StreamReader.Null : process.StandardError,
+            command.OnErrorLine
+        );
+        var exited = process.WaitForExitAsync(CancellationToken.None);
+        var exitCode = command.IsBounded
+            ? await WaitAndKillGroupAsync(process, exited, deadline, cancellationToken)
+            : await WaitOrKillTreeAsync(process, exited, deadline, command.OnKilled, cancellationToken);
+        exited.ConfigureAwait(false).GetAwaiter().OnCompleted(process.Dispose);
+        if (exitCode is null)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var problem = FormattableString.Invariant(
+                $"{command.Name} did not finish within {timeout.TotalSeconds:0.#} s"
+            );
+            return new ProcessResult(ExitCode: null, Output: "", problem) { HasTimedOut = true };
+        }
+
+        var outputTimeout = command.IsBounded ? BoundedOutputTimeout : OutputTimeout;
+        await TaskWait.WaitForAnyAsync(clock, outputTimeout, CancellationToken.None, Task.WhenAll(output, error));
+        return new(exitCode, output.IsCompleted ? await output : "", error.IsCompleted ? await error : "");
+    }
+
+    /// <summary>Returns null if no time is left, because for <c>timeout</c> a duration of 0 means no limit.</summary>
+    private Command? WrapInTimeout(Command command, Instant deadline)
+    {
+        var program = SystemPrograms.Find("timeout") ?? "timeout";
+        var limit = deadline - Instant.Now(clock);
+        var seconds = limit.TotalSeconds.ToString("0.000", CultureInfo.InvariantCulture);
+        string[] arguments = ["-s", "KILL", seconds, command.Program, .. command.Arguments];
+        return limit < TimeSpan.FromMilliseconds(1) ? null : command with { Program = program, Arguments = arguments };
+    }
+
+    /// <returns>The exit code, or null if the process was killed.</returns>
+    private async Task<int?> WaitAndKillGroupAsync(
+        Process process,
+        Task exited,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        await using (cancellationToken.Register(KillGroup))
+        {
+            await TaskWait.WaitForAnyAsync(clock, deadline - Instant.Now(clock), CancellationToken.None, exited);
+        }
+
+        int? exitCode = process is { HasExited: true, ExitCode: not (128 + Libc.SIGKILL) } ? process.ExitCode : null;
+        KillGroup();
+        return exitCode;
+
+        void KillGroup()
+        {
+            process.Kill(); // A process that has just started may not have created its group yet.
+            _ = Libc.kill(-process.Id, Libc.SIGKILL);
         }
     }
 
-    internal static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
+    /// <returns>The exit code, or null if the process was killed.</returns>
+    private async Task<int?> WaitOrKillTreeAsync(
+        Process process,
+        Task exited,
+        Instant deadline,
+        Action<KilledProcess>? onKilled,
+        CancellationToken cancellationToken
+    )
+    {
+        var wait = exited.WaitAsync(deadline.DelayFrom(Instant.Now(clock)), clock, cancellationToken);
+        await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (wait.IsCompletedSuccessfully)
+        {
+            return process.ExitCode;
+        }
+
+        // The cancellation may have come from the event loop thread, which may be about to fence PostgreSQL.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        string? problem = null;
+        try
+        {
+            (kill ?? (tree => tree.Kill(entireProcessTree: true)))(process);
+        }
+        catch (Exception e) when (e is Win32Exception or AggregateException or InvalidOperationException)
+        {
+            problem = e.Message; // For example, a child runs as another user through sudo.
+        }
+
+        onKilled?.Invoke(new KilledProcess(process.Id, exited, problem));
+        return null;
+    }
+
+    private static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
     {
         var tail = new StringBuilder();
         var buffer = new char[4096];
@@ -181,13 +262,9 @@ internal sealed class ProcessRunner(TimeProvider clock)
                 }
             }
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // The pipe broke. Return what was read so far.
-        }
-        catch (ObjectDisposedException)
-        {
-            // The caller has stopped waiting and disposed the process.
+            // The pipe is closed. Return what was read so far.
         }
 
         return tail.Length > MaxOutputLength

@@ -9,6 +9,19 @@ internal static class TaskWait
     public static TimeSpan ClampTimeout(TimeSpan duration) =>
         TimeSpan.FromTicks(Math.Clamp(duration.Ticks, 0, MaxTimeout.Ticks));
 
+    /// <summary>Reads files on the thread pool. Returns the default value after an I/O error or the timeout.</summary>
+    public static async Task<T?> TryReadAsync<T>(Func<T> read, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Task.Run(read, cancellationToken).WaitAsync(timeout, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return default;
+        }
+    }
+
     /// <summary>
     /// Waits until one of the tasks completes or the timeout expires. Exceptions of the tasks are ignored.
     /// </summary>

@@ -20,6 +20,9 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
 
+    /// <summary>A command that fails later is not repeated, because that would delay the next method.</summary>
+    private static readonly TimeSpan MaxRefusalTime = TimeSpan.FromSeconds(30);
+
     /// <summary>Runs the command.</summary>
     /// <param name="setting">The setting that configures the command, for error messages.</param>
     /// <param name="systemIdentifier">
@@ -39,7 +42,8 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         string[] commandLine = [executable, .. arguments];
 
         // pgBackRest does not restore into a missing directory.
-        if (Path.GetFileName(executable) == "pgbackrest")
+        var needsDirectory = Path.GetFileName(executable) == "pgbackrest";
+        if (needsDirectory)
         {
             UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
         }
@@ -47,8 +51,13 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         try
         {
             var existed = Directory.Exists(context.DataDirectory);
+            var startedAt = context.Now;
             var result = await RunOnceAsync();
-            if (MayNeedOtherDirectoryState(result, existed))
+            if (
+                !needsDirectory
+                && context.Now - startedAt < MaxRefusalTime
+                && MayNeedOtherDirectoryState(result, existed)
+            )
             {
                 await KillRemainingProcessesAsync(setting);
                 if (TryChangeDirectoryState(existed))
@@ -83,7 +92,7 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
 
     /// <summary>
     /// Returns whether the command may have failed only because the data directory existed, or only because it did not.
-    /// That is assumed if the command wrote nothing there, and its output refers to the directory.
+    /// That is assumed if the command reported an error and wrote nothing there.
     /// </summary>
     /// <remarks>Some commands create the directory and others require it, and no setting declares which.</remarks>
     private bool MayNeedOtherDirectoryState(ProcessResult result, bool existed)
@@ -92,10 +101,9 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         var isUntouched = Directory.Exists(directory)
             ? existed && !Directory.EnumerateFileSystemEntries(directory).Any()
             : !existed;
-        string[] references = [directory, "directory", "exist"];
-        return result.ExitCode > 0
-            && isUntouched
-            && references.Any(text => result.Output.Contains(text, StringComparison.OrdinalIgnoreCase));
+
+        // Higher codes mean that the command could not be executed, or was killed.
+        return result.ExitCode is > 0 and < 126 && isUntouched;
     }
 
     private bool TryChangeDirectoryState(bool exists)

@@ -177,7 +177,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         {
             // First check that a new replica can be created. If it cannot, keep the old data.
             if (
-                (context.Layout.ValidateForCreation(context.Configuration) ?? ValidateTablespaceDirectories()) is
+                (context.Layout.ValidateForCreation(context.Configuration)?.Text ?? ValidateTablespaceDirectories()) is
                 { } problem
             )
             {

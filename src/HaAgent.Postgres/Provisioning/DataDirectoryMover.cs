@@ -28,7 +28,7 @@ internal sealed class DataDirectoryMover(ILogger log)
                 MoveEntries(linked);
             }
 
-            DeleteIfExists(destination);
+            UnixFileSystem.DeleteDirectoryIfExists(destination);
             // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
             // directory may be a mount point.
             Move(dataDirectory, destination);
@@ -65,14 +65,6 @@ internal sealed class DataDirectoryMover(ILogger log)
 
     private static string GetDestination(string directory) => directory + ".failed";
 
-    private static void DeleteIfExists(string destination)
-    {
-        if (Directory.Exists(destination))
-        {
-            Directory.Delete(destination, recursive: true);
-        }
-    }
-
     private void MoveEntries(LinkedDirectory linked)
     {
         var (destination, entries) = (GetDestination(linked.Target), linked.GetOwnEntries().ToList());
@@ -88,7 +80,7 @@ internal sealed class DataDirectoryMover(ILogger log)
             // older move and is deleted.
             if (entries.Exists(entry => Path.Exists(Path.Combine(destination, entry.Name))))
             {
-                DeleteIfExists(destination);
+                UnixFileSystem.DeleteDirectoryIfExists(destination);
             }
 
             if (!Directory.Exists(destination))

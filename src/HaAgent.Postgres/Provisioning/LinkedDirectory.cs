@@ -43,13 +43,8 @@ internal readonly record struct LinkedDirectory(string Link, string Target, stri
     /// <summary>
     /// Returns the prefix of this server's subdirectory in a tablespace, or null if <c>PG_VERSION</c> cannot be read.
     /// </summary>
-    public static string? GetTablespacePrefix(string dataDirectory)
-    {
-        var file = Path.Combine(dataDirectory, "PG_VERSION");
-        return UnixFileSystem.IsReadable(file) && PostgresVersion.TryParse(File.ReadAllText(file), out var version)
-            ? string.Create(System.Globalization.CultureInfo.InvariantCulture, $"PG_{version.Major}_")
-            : null;
-    }
+    public static string? GetTablespacePrefix(string dataDirectory) =>
+        PostgresVersion.OfDataDirectory(dataDirectory) is { IsKnown: true } version ? $"PG_{version.Major}_" : null;
 
     /// <summary>Returns the entries that belong to this server.</summary>
     public IEnumerable<FileSystemInfo> GetOwnEntries()

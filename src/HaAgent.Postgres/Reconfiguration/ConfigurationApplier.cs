@@ -92,7 +92,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         catch (Exception e)
             when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
         {
-            return Failed(reloaded, e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message);
+            return Failed(reloaded, SqlErrors.Describe(e));
         }
         finally
         {

@@ -52,12 +52,7 @@ internal sealed class OrphanedDirectories(ServerContext context, ArchiveBacklog 
                 return null;
             }
 
-            await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(source),
-                context.Clock,
-                Timeout,
-                cancellationToken
-            );
+            await using var session = await context.ConnectAsync(source, Timeout, cancellationToken);
             if (directory.FindOtherServer(context.DataDirectory) is not null || await IsSharedAsync(session, directory))
             {
                 return "a running server uses it. Give this member a directory of its own";

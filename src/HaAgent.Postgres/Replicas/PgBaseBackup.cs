@@ -40,8 +40,8 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
             }
 
             // The server collects the backup manifest in a temporary file, and only a superuser can lift the limit on
-            // such files. The parameter's name is the same in all translations of the error message.
-            var omitManifest = problem.Contains("temp_file_limit", StringComparison.Ordinal);
+            // such files.
+            var omitManifest = ToolMessages.ExceedsTempFileLimit(problem);
             problem = await RunToolAsync(source, omitManifest, cancellationToken);
             if (problem is null)
             {
@@ -65,16 +65,7 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
     )
     {
         var options = context.Options;
-        PassFile.Write(options.PassFile, source, options.Replication);
-        var (connection, environment) = ConnInfo.PrepareForTool(
-            ConnInfo.Build(
-                source,
-                context.Configuration.ReplicationUser,
-                context.Configuration.Database,
-                context.Binary.LastVersion
-            ),
-            options.PassFile
-        );
+        var (connection, environment) = context.PrepareToolLogin(source, context.Configuration.ReplicationUser);
         environment["PGOPTIONS"] = SessionSettings
             .ForAgent(context.Binary.LastVersion, isSuperuser: false)
             .ToStartupOptions();

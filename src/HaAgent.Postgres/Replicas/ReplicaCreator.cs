@@ -36,7 +36,7 @@ internal sealed class ReplicaCreator(
             return $"cannot create a replica from {source.Name}: invalid conn_url '{source.ConnUrl}'";
         }
 
-        if (context.Layout.ValidateForCreation(context.Configuration) is { } layoutProblem)
+        if (context.Layout.ValidateForCreation(context.Configuration)?.Text is { } layoutProblem)
         {
             return layoutProblem;
         }
@@ -141,16 +141,7 @@ internal sealed class ReplicaCreator(
         );
         if (source is not null)
         {
-            PassFile.Write(context.Options.PassFile, source, context.Options.Replication);
-            (connection, environment) = ConnInfo.PrepareForTool(
-                ConnInfo.Build(
-                    source,
-                    context.Configuration.ReplicationUser,
-                    context.Configuration.Database,
-                    context.Binary.LastVersion
-                ),
-                context.Options.PassFile
-            );
+            (connection, environment) = context.PrepareToolLogin(source, context.Configuration.ReplicationUser);
         }
 
         string? problem;

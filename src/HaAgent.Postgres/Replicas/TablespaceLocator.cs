@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
-using Npgsql;
 
 namespace HaAgent.Postgres.Replicas;
 
@@ -30,12 +29,7 @@ internal sealed partial class TablespaceLocator(ServerContext context)
     {
         try
         {
-            await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(source),
-                context.Clock,
-                Timeout,
-                cancellationToken
-            );
+            await using var session = await context.ConnectAsync(source, Timeout, cancellationToken);
             var rows = await session.QueryAsync(PostgresQueries.Tablespaces);
             var arguments = context.Configuration.BaseBackupArguments;
             return rows.Where(row => Path.IsPathRooted((string)row[1]!))
@@ -45,7 +39,7 @@ internal sealed partial class TablespaceLocator(ServerContext context)
         {
             // This query connects as the rewind user. The base backup connects as the replication user, so it may still
             // succeed.
-            var detail = e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message;
+            var detail = SqlErrors.Describe(e);
             context.Warn(
                 $"Could not list the tablespaces of {source.Host} as the user of postgresql.authentication.rewind ({detail}). "
                     + "If that server has tablespaces and the base backup is interrupted, empty their directories on this host manually"

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -33,13 +32,10 @@ internal sealed class DivergenceInspector(ServerContext context)
             var facts = await ReadLocalPositionAsync(cancellationToken);
             return await AddLeaderFactsAsync(facts, leader, address, cancellationToken);
         }
-        catch (NpgsqlException e)
+        catch (Exception e)
+            when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
         {
             return new DivergenceFacts { Error = SqlErrors.Describe(e) };
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
-        {
-            return new DivergenceFacts { Error = e.Message };
         }
     }
 
@@ -119,12 +115,7 @@ internal sealed class DivergenceInspector(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        await using var session = await SqlSession.OpenAsync(
-            context.Connections.CreateRewindSource(address),
-            context.Clock,
-            Timeout,
-            cancellationToken
-        );
+        await using var session = await context.ConnectAsync(address, Timeout, cancellationToken);
         var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
         if (row[1] is not false)
         {
@@ -146,9 +137,7 @@ internal sealed class DivergenceInspector(ServerContext context)
             };
         }
 
-        var timeline = new Timeline(
-            uint.Parse((string)row[2]!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
-        );
+        var timeline = WalSegment.ParseTimeline((string)row[2]!);
         var facts = local with { LeaderSystemIdentifier = leaderIdentifier, LeaderTimeline = timeline };
         if (timeline.Value <= 1)
         {

@@ -29,8 +29,7 @@ internal static class MinimumRecoveryPoint
         {
             if (await context.ControlData.ReadFactsAsync(cancellationToken) is { } control)
             {
-                var source = context.Connections.CreateRewindSource(leader);
-                await using var session = await SqlSession.OpenAsync(source, context.Clock, Timeout, cancellationToken);
+                await using var session = await context.ConnectAsync(leader, Timeout, cancellationToken);
                 await MakeReachableAsync(context, session, control.MinimumRecoveryEnd.Lsn);
             }
 

@@ -34,17 +34,6 @@ internal sealed class PgRewind(
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The code with which a PostgreSQL program exits after printing an error message.</summary>
-    private const int ReportedErrorExitCode = 1;
-
-    /// <summary>
-    /// Output shorter than this many characters has certainly not been truncated by the process runner.
-    /// </summary>
-    private const int UntruncatedOutputLength = 64 * 1024;
-
-    /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
-    private static readonly string[] ErrorIndicators = ["error:", "fatal:", "--help\" for more information"];
-
     private readonly SingleUserRecovery _recovery = new(context);
 
     /// <summary>
@@ -89,7 +78,7 @@ internal sealed class PgRewind(
             return Report(RewindOutcome.NotStarted, "the server is running");
         }
 
-        if (context.Layout.ValidateForStart(context.Configuration) is { } layoutProblem)
+        if (context.Layout.ValidateForStart(context.Configuration)?.Text is { } layoutProblem)
         {
             // pg_rewind may start a server itself, which would fail with this layout of the configuration files. The
             // data is intact and must not be removed, so report NotStarted, which makes the caller retry.
@@ -185,10 +174,8 @@ internal sealed class PgRewind(
                 new SlotFiles(context.DataDirectory).RemoveLogical();
             }
 
-            var wasUnnecessary = (result.Output + result.Error).Contains(
-                "no rewind required",
-                StringComparison.Ordinal
-            );
+            // The server was shut down, and a rewind changes that state in the control file.
+            var wasUnnecessary = PgControlFile.Read(context.DataDirectory).State != ControlState.InArchiveRecovery;
             if (!wasUnnecessary)
             {
                 await MinimumRecoveryPoint.MakeReachableAsync(context, address, cancellationToken);
@@ -197,7 +184,7 @@ internal sealed class PgRewind(
             return Report(wasUnnecessary ? RewindOutcome.NotNeeded : RewindOutcome.Done, "");
         }
 
-        if (!HasChangedNothing(result))
+        if (!ToolMessages.HasChangedNothing(result))
         {
             return Report(
                 RewindOutcome.Failed,
@@ -210,7 +197,7 @@ internal sealed class PgRewind(
         // If the leader is unreachable or not a primary, that may be the cause of the failure, so let the caller retry.
         // A retry cannot help if the local control file is unreadable.
         var isLeaderReachablePrimary =
-            !HasFailedToConnect(result) && await IsReachablePrimaryAsync(address, cancellationToken);
+            !ToolMessages.HasFailedToConnect(result) && await IsReachablePrimaryAsync(address, cancellationToken);
         var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
         return Report(
             isLeaderReachablePrimary || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
@@ -246,27 +233,6 @@ internal sealed class PgRewind(
         string[] directories = [context.DataDirectory, Path.Combine(context.DataDirectory, "pg_wal")];
         return directories.Any(directory => new DriveInfo(directory).AvailableFreeSpace < TwoWalSegmentsBytes);
     }
-
-    /// <summary>
-    /// Returns whether pg_rewind failed before it began to copy. That is certain only if the tool exited with its own
-    /// error message, and its complete output lacks the <c>--progress</c> line that announces the copying.
-    /// </summary>
-    private static bool HasChangedNothing(ProcessResult result)
-    {
-        var output = result.Error + result.Output;
-        return result.ExitCode == ReportedErrorExitCode
-            && output.Length < UntruncatedOutputLength
-            && ErrorIndicators.Any(indicator => output.Contains(indicator, StringComparison.Ordinal))
-            && !output.Contains("need to copy", StringComparison.Ordinal);
-    }
-
-    /// <summary>
-    /// Returns whether pg_rewind could not connect, for example because the leader had no free connection at that
-    /// moment. The second text is that of libpq 13.
-    /// </summary>
-    private static bool HasFailedToConnect(ProcessResult result) =>
-        result.Error.Contains("error: connection to server ", StringComparison.Ordinal)
-        || result.Error.Contains("could not connect to server", StringComparison.Ordinal);
 
     /// <summary>Returns whether pg_rewind can read the server's final LSN and timeline from the control file.</summary>
     /// <remarks>
@@ -322,14 +288,7 @@ internal sealed class PgRewind(
     {
         var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
         await using var relay = preparation.HasLeaderSocket
-            ? new RewindRelay(token =>
-                SqlSession.OpenAsync(
-                    context.Connections.CreateRewindSource(leader, statementTimeoutMs: 0),
-                    context.Clock,
-                    LeaderTimeout,
-                    token
-                )
-            )
+            ? new RewindRelay(token => context.ConnectAsync(leader, LeaderTimeout, token, statementTimeoutMs: 0))
             : null;
         var connectionOptions = relay?.Start()
             ?? ConnInfo.Build(
@@ -361,7 +320,7 @@ internal sealed class PgRewind(
             };
             var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
             var isFinal = result.Succeeded || usesRestoreCommand;
-            var missing = isFinal ? null : WalArchiveCommands.ParseMissingSegment(result.Error + result.Output);
+            var missing = isFinal ? null : ToolMessages.ParseMissingSegment(result.Error + result.Output);
             if (
                 missing is null
                 || !restoredSegments.Add(missing)
@@ -409,12 +368,7 @@ internal sealed class PgRewind(
     {
         try
         {
-            await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(leader),
-                context.Clock,
-                LeaderTimeout,
-                cancellationToken
-            );
+            await using var session = await context.ConnectAsync(leader, LeaderTimeout, cancellationToken);
             return (await session.QueryAsync(PostgresQueries.IsInRecovery)) is [[false]];
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)

@@ -56,11 +56,11 @@ internal sealed class RewindPreparation(ServerContext context)
     {
         try
         {
-            await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(leader, statementTimeoutMs: 0),
-                context.Clock,
+            await using var session = await context.ConnectAsync(
+                leader,
                 Timeout,
-                cancellationToken
+                cancellationToken,
+                statementTimeoutMs: 0
             );
             StartupOptions = session.StartupOptions;
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)

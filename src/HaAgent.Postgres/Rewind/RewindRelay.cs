@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Net.Sockets;
-using System.Text;
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using Npgsql;
@@ -74,10 +74,7 @@ internal sealed class RewindRelay : IAsyncDisposable
         await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _listener.Dispose();
         _stop.Dispose();
-        if (Directory.Exists(_directory.FullName))
-        {
-            _directory.Delete(recursive: true);
-        }
+        UnixFileSystem.DeleteDirectoryIfExists(_directory.FullName);
     }
 
     private async Task AcceptAsync()
@@ -107,7 +104,7 @@ internal sealed class RewindRelay : IAsyncDisposable
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            var detail = e is NpgsqlException error ? SqlErrors.Describe(error) : e.Message;
+            var detail = SqlErrors.Describe(e);
             await SendAsync(tool, 'E', $"SFATAL\0C08006\0Mthe connection to the leader failed: {detail}\0\0");
         }
     }
@@ -164,10 +161,6 @@ internal sealed class RewindRelay : IAsyncDisposable
         return length > 0 && IsSocket(message.Slice(FirstColumnOffset, length));
     }
 
-    private async Task SendAsync(Stream tool, char type, string body)
-    {
-        byte[] message = [(byte)type, 0, 0, 0, 0, .. Encoding.UTF8.GetBytes(body)];
-        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), message.Length - 1);
-        await tool.WriteAsync(message, _stop.Token);
-    }
+    private async Task SendAsync(Stream tool, char type, string body) =>
+        await tool.WriteAsync(SimpleQueryProtocol.BuildMessage(type, body), _stop.Token);
 }

@@ -75,7 +75,7 @@ internal static class TimelineSwitch
             {
                 var rows = await leader.QueryAsync(PostgresQueries.ReadHistoryFile, "pg_wal/" + name);
                 var content = Encoding.UTF8.GetString((byte[])rows[0][0]!);
-                AtomicFile.Write(path, content, AtomicFile.GetDefaultMode(path, context.DataDirectory));
+                AtomicFile.WriteData(path, content, context.DataDirectory);
             }
         }
     }

@@ -14,7 +14,6 @@ namespace HaAgent.Postgres.Runtime;
 internal sealed partial class ExitReporter(ServerContext context)
 {
     private const int MaxLogLines = 4;
-    private const string StderrEntryPrefix = "stderr ";
 
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
@@ -86,24 +85,9 @@ internal sealed partial class ExitReporter(ServerContext context)
             PostmasterPidFile.TryRead(context.DataDirectory)?.Pid == pid
                 ? "postmaster.pid was left behind, so the postmaster crashed or was killed, for example by the OOM killer"
                 : "it was stopped from outside the agent, or shut down after an error";
-        var path = FindServerLog();
+        var path = context.FindCollectorLog() ?? context.Options.PostmasterLog;
         var lines = SelectLogLines(LogTail.ReadEnd(path));
         return lines.Count == 0 ? cause : $"{cause}. From {path}:\n{string.Join('\n', lines)}";
-    }
-
-    /// <summary>
-    /// Returns the path of the logging collector's current file if there is one, and otherwise the path of the file
-    /// that receives the postmaster's output.
-    /// </summary>
-    private string FindServerLog()
-    {
-        var entry = LogTail
-            .ReadEnd(Path.Combine(context.DataDirectory, "current_logfiles"))
-            .Split('\n')
-            .FirstOrDefault(line => line.StartsWith(StderrEntryPrefix, StringComparison.Ordinal));
-        return entry is null
-            ? context.Options.PostmasterLog
-            : Path.Combine(context.DataDirectory, entry[StderrEntryPrefix.Length..]);
     }
 
     [GeneratedRegex("LOG:  (starting PostgreSQL|database system is ready)")]

@@ -19,17 +19,8 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
 
     /// <summary>Opens a connection, and waits until the backend has closed it.</summary>
     /// <returns>False after a timeout or an error.</returns>
-    public async Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout)
-    {
-        try
-        {
-            return await _thread.RunAsync(() => Send(pidFile, timeout), timeout);
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
-    }
+    public Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout) =>
+        _thread.TryRunAsync(() => Send(pidFile, timeout), timeout);
 
     public void Dispose() => _thread.Dispose();
 

@@ -17,7 +17,7 @@ internal sealed class RecoveryProcessProbe(string clusterName)
     public bool IsHung(int postmasterPid)
     {
         var previous = _unresponsive;
-        var pid = ProcScan.ListChildren(postmasterPid).Find(IsUnresponsive);
+        var pid = ProcFs.ListChildren(postmasterPid).Find(IsUnresponsive);
         _unresponsive = pid == 0 ? null : (pid, ProcScan.GetActivity(pid).Counter);
         return _unresponsive is not null && (previous is null || previous == _unresponsive);
     }
@@ -33,7 +33,7 @@ internal sealed class RecoveryProcessProbe(string clusterName)
         }
 
         // One call of the startup process, such as syncfs, can take minutes on a disk that the probe does not check.
-        var isWorking = ProcScan.IsRunnable(pid) || (isStartup && ProcScan.IsBlockedOnDisk(pid));
+        var isWorking = ProcScan.IsRunnable(pid) || (isStartup && ProcFs.IsBlockedOnDisk(pid));
         return !isWorking && ProcScan.IsSignalPending(pid, PidFd.SigUsr1) == true;
     }
 }

@@ -3,6 +3,7 @@ using HaAgent.Model.Values;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
@@ -174,6 +175,39 @@ internal sealed class ServerContext : IDisposable
             timeout,
             cancellationToken
         );
+
+    /// <summary>Opens a session on another server as the rewind user.</summary>
+    public Task<SqlSession> ConnectAsync(
+        UpstreamAddress server,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        int statementTimeoutMs = PostgresConnections.RemoteStatementTimeoutMs
+    ) =>
+        SqlSession.OpenAsync(
+            Connections.CreateRewindSource(server, statementTimeoutMs),
+            Clock,
+            timeout,
+            cancellationToken
+        );
+
+    /// <summary>Writes the password file, and returns the connection string and environment for a tool.</summary>
+    public (string Text, Dictionary<string, string> Environment) PrepareToolLogin(
+        UpstreamAddress server,
+        UserCredentials user
+    )
+    {
+        PassFile.Write(Options.PassFile, server, user);
+        var options = ConnInfo.Build(server, user, Configuration.Database, Binary.LastVersion);
+        return ConnInfo.PrepareForTool(options, Options.PassFile);
+    }
+
+    /// <summary>Returns the file to which the logging collector writes plain text, or null if there is none.</summary>
+    public string? FindCollectorLog() =>
+        LogTail
+            .ReadEnd(Path.Combine(DataDirectory, "current_logfiles"))
+            .Split('\n')
+            .Select(line => line.Split(' ', 2) is ["stderr", var path] ? Path.Combine(DataDirectory, path) : null)
+            .FirstOrDefault(path => path is not null);
 
     /// <summary>Reads the assignments of the configuration files, in the order in which they take effect.</summary>
     public List<ConfSetting> ReadConfFiles() =>

@@ -346,17 +346,10 @@ internal sealed class ServerMonitor : IAsyncDisposable
             return Lsn.Unknown;
         }
 
-        try
-        {
-            return await _context.Disk.RunAsync(
-                () => WalEndReader.Read(_context.DataDirectory, systemIdentifier).Lsn,
-                DiskTimeout
-            );
-        }
-        catch (TimeoutException)
-        {
-            return Lsn.Unknown;
-        }
+        return await _context.Disk.TryRunAsync(
+            () => WalEndReader.Read(_context.DataDirectory, systemIdentifier).Lsn,
+            DiskTimeout
+        );
     }
 
     private async Task PollDiskAsync()
@@ -396,11 +389,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 $"the disk of {_context.DataDirectory} has not responded for {DiskTimeout.TotalSeconds:0} s"
             );
         }
-        catch (IOException e)
-        {
-            PublishUnreadable(e.Message);
-        }
-        catch (UnauthorizedAccessException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             PublishUnreadable(e.Message);
         }

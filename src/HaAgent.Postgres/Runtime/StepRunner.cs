@@ -48,14 +48,16 @@ internal static class StepRunner
         {
             return await body();
         }
-        catch (NpgsqlException e)
+        catch (Exception e)
+            when (e
+                    is NpgsqlException
+                        or IOException
+                        or UnauthorizedAccessException
+                        or TimeoutException
+                        or FormatException
+            )
         {
             return SqlErrors.Describe(e);
-        }
-        catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or TimeoutException or FormatException)
-        {
-            return e.Message;
         }
     }
 }

@@ -1,3 +1,4 @@
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
@@ -146,7 +147,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private async Task<bool> StartsBackendsAsync(int pid, Instant deadline)
     {
         // A backend sets its title after it has logged the connection, which blocks if the log is not being read.
-        var newestTitle = ProcScan.GetTitle(ProcScan.ListChildren(pid).LastOrDefault());
+        var newestTitle = ProcScan.GetTitle(ProcFs.ListChildren(pid).LastOrDefault());
         if ((ProcScan.IsWaitingForEvents(pid) || ProcScan.IsRunnable(pid)) && newestTitle != ProcScan.GetTitle(pid))
         {
             return true;
@@ -160,7 +161,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
     private async Task<WriteFault> CheckLoginAsync(int pid, Instant deadline)
     {
-        _childrenBeforeLogin ??= ProcScan.ListChildren(pid);
+        _childrenBeforeLogin ??= ProcFs.ListChildren(pid);
         var childTicks = ProcScan.GetExitedChildrenCpuTicks(pid);
         var loginCheck = _connection.CheckAsync(monitor.PidFile, deadline);
         await TaskWait.WaitForAnyAsync(context.Clock, (deadline - context.Now) / 4, CancellationToken.None, loginCheck);
@@ -203,7 +204,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private async Task<bool> AreBackendsBlockedAsync(int postmasterPid, List<int> childrenBeforeLogin, Instant deadline)
     {
         // The kernel lists the oldest child first. A later one may not have reached the lock yet.
-        var login = ProcScan.ListChildren(postmasterPid).Except(childrenBeforeLogin).FirstOrDefault();
+        var login = ProcFs.ListChildren(postmasterPid).Except(childrenBeforeLogin).FirstOrDefault();
         return ProcScan.IsWaitingForSemaphore(login)
             && (await monitor.ProbeAsync(deadline, CancellationToken.None)).Sql is not SqlReading.Answered;
     }
@@ -212,7 +213,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     /// <remarks>Older backends do not count, because they keep working while the postmaster hangs.</remarks>
     private static bool IsLoginWaitingForCpu(int postmasterPid, List<int> childrenBeforeLogin) =>
         ProcScan.IsRunnable(postmasterPid)
-        || ProcScan.ListChildren(postmasterPid).Except(childrenBeforeLogin).Any(ProcScan.IsRunnable);
+        || ProcFs.ListChildren(postmasterPid).Except(childrenBeforeLogin).Any(ProcScan.IsRunnable);
 
     private bool IsWalStalled(string? awaitedWal, int postmasterPid)
     {
@@ -220,6 +221,6 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         _lastAwaitedWal = awaitedWal;
 
         // A process that waits for the disk may be creating a WAL segment, which takes long on a slow disk.
-        return isUnchanged && !ProcScan.FindChildren(postmasterPid).Exists(ProcScan.IsBlockedOnDisk);
+        return isUnchanged && !ProcScan.FindChildren(postmasterPid).Exists(ProcFs.IsBlockedOnDisk);
     }
 }

@@ -242,12 +242,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
             throw new FormatException($"the conn_url of {leader.Name} is invalid: '{leader.ConnUrl}'");
         }
 
-        return SqlSession.OpenAsync(
-            context.Connections.CreateRewindSource(address),
-            context.Clock,
-            timeout,
-            cancellationToken
-        );
+        return context.ConnectAsync(address, timeout, cancellationToken);
     }
 
     private async Task<List<object?[]>> QueryLeaderAsync(

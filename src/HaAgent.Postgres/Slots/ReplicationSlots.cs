@@ -3,17 +3,13 @@ using System.Text.RegularExpressions;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Sql;
 using Npgsql;
+using static Npgsql.PostgresErrorCodes;
 
 namespace HaAgent.Postgres.Slots;
 
 /// <summary>Creates, drops and advances replication slots.</summary>
 internal static partial class ReplicationSlots
 {
-    private const string AlreadyExists = "42710";
-    private const string DoesNotExist = "42704";
-    private const string UndefinedFile = "58P01";
-    private const string ObjectNotInPrerequisiteState = "55000";
-
     /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
     /// <returns>One message that lists the error of each failed change, or null if none failed.</returns>
     public static async Task<string?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
@@ -79,8 +75,8 @@ internal static partial class ReplicationSlots
         };
 
     private static bool IsAlreadyApplied(SlotChange change, string sqlState) =>
-        (change is SlotChange.CreatePhysical or SlotChange.CreateLogical && sqlState == AlreadyExists)
-        || (change is SlotChange.Drop && sqlState == DoesNotExist);
+        (change is SlotChange.CreatePhysical or SlotChange.CreateLogical && sqlState == DuplicateObject)
+        || (change is SlotChange.Drop && sqlState == UndefinedObject);
 
     [GeneratedRegex("^[a-z0-9_]{1,63}$")]
     private static partial Regex SlotNamePattern();

@@ -49,9 +49,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
     {
         var walLayout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
-        var timeline = new Timeline(
-            uint.Parse((string)walLayout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
-        );
+        var timeline = WalSegment.ParseTimeline((string)walLayout[0]!);
         var segmentBytes = (long)walLayout[1]!;
         var history = await ReadHistoryAsync(timeline);
         var missing = GetSegmentNames(restartLsn, replayed, (ulong)segmentBytes, timeline, history)
@@ -125,14 +123,11 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         ImmutableArray<HistoryLine> history
     )
     {
-        var segmentsPerLogId = 0x1_0000_0000UL / segmentBytes;
         for (var number = from.Value / segmentBytes; number < to.Value / segmentBytes; number++)
         {
             var end = new Lsn((number + 1) * segmentBytes);
             var timeline = history.FirstOrDefault(line => line.SwitchPoint >= end)?.ParentTimeline ?? current;
-            yield return FormattableString.Invariant(
-                $"{timeline.Value:X8}{number / segmentsPerLogId:X8}{number % segmentsPerLogId:X8}"
-            );
+            yield return WalSegment.GetName(timeline, number * segmentBytes, segmentBytes);
         }
     }
 
@@ -161,16 +156,11 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     private async Task DownloadAsync(string directory, string name)
     {
         var (path, temporary) = (GetLocalPath(directory, name), GetLocalPath(directory, TemporaryName));
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            UnixCreateMode = AtomicFile.GetDefaultMode(path, context.DataDirectory),
-        };
+        var mode = AtomicFile.GetDefaultMode(path, context.DataDirectory);
         ThrowIfServerStopped();
         try
         {
-            var file = new FileStream(temporary, options);
+            var file = UnixFileSystem.CreateFile(temporary, mode, FileMode.Create);
             await using (file)
             {
                 // Read until a chunk is empty. That last read fails if the primary has recycled the file during the
@@ -201,7 +191,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     {
         ThrowIfServerStopped();
         var path = GetLocalPath($"{WalDirectory}/archive_status", $"{segment}.done");
-        AtomicFile.Write(path, "", AtomicFile.GetDefaultMode(path, context.DataDirectory));
+        AtomicFile.WriteData(path, "", context.DataDirectory);
     }
 
     /// <summary>

@@ -36,7 +36,7 @@ internal sealed class PostgresConnections(
     private const int ConnectTimeoutSeconds = 3;
     private const int ProbeLoginTimeoutSeconds = 30;
     private const string ProbeLockTimeoutOption = " -c lock_timeout=100";
-    private const int RemoteStatementTimeoutMs = 10_000;
+    public const int RemoteStatementTimeoutMs = 10_000;
 
     /// <summary>The configuration from which data sources are created now. A reload replaces the object.</summary>
     public PostgresEffectiveConfiguration Configuration => configuration();

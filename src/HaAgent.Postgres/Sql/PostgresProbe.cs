@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -26,8 +27,6 @@ internal sealed class PostgresProbe(
 {
     private const string ApplicationName = PostgresConnections.ProbeApplicationName;
     private const int StatementTimeoutMs = 2000;
-    private const string CannotConnectNowState = "57P03";
-    private const string QueryCanceledState = "57014";
 
     private Session? _session;
 
@@ -113,12 +112,12 @@ internal sealed class PostgresProbe(
 
             return (tracked, version);
         }
-        catch (PostgresException e) when (e.SqlState == CannotConnectNowState)
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.CannotConnectNow)
         {
             Abandon(session);
             return (new SqlReading.Rejecting(queriedAt), 0);
         }
-        catch (PostgresException e) when (e.SqlState == QueryCanceledState)
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.QueryCanceled)
         {
             // The statement timed out, but the connection is still usable.
             return (new SqlReading.Unknown(e.MessageText), 0);
@@ -129,27 +128,16 @@ internal sealed class PostgresProbe(
             loginFailures.ReportFailure(e);
             return (new SqlReading.Unknown(SqlErrors.Describe(e)), 0);
         }
-        catch (NpgsqlException e)
-        {
-            Abandon(session);
-            return (new SqlReading.Unknown(SqlErrors.Describe(e)), 0);
-        }
         catch (Exception e) when (e is OperationCanceledException or TimeoutException)
         {
             Abandon(session);
             return (new SqlReading.Unknown("the probe timed out"), 0);
         }
-        catch (Exception e)
-            when (e
-                    is IOException
-                        or System.Net.Sockets.SocketException
-                        or InvalidOperationException
-                        or ObjectDisposedException
-            )
+        catch (Exception e) when (e is NpgsqlException or IOException or SocketException or InvalidOperationException)
         {
             // A broken or abandoned connection can cause several kinds of exceptions.
             Abandon(session);
-            return (new SqlReading.Unknown(e.Message), 0);
+            return (new SqlReading.Unknown(SqlErrors.Describe(e)), 0);
         }
     }
 
@@ -229,23 +217,19 @@ internal sealed class PostgresProbe(
                     }
                 }
                 catch (Exception e)
-                    when (e
-                            is NpgsqlException
-                                or IOException
-                                or InvalidOperationException
-                                or System.Net.Sockets.SocketException
-                    ) { }
+                    when (e is NpgsqlException or IOException or InvalidOperationException or SocketException) { }
             });
     }
 }
 
-/// <summary>Formats Npgsql errors as one line.</summary>
+/// <summary>Formats the error of a session as one line.</summary>
 internal static class SqlErrors
 {
-    public static string Describe(NpgsqlException e) =>
+    public static string Describe(Exception e) =>
         e switch
         {
             PostgresException server => $"{server.SqlState}: {server.MessageText}",
+            not NpgsqlException => e.Message,
             _ when TlsErrorText.TryDescribe(e) is { } tlsError => $"TLS failed: {tlsError}",
             { InnerException: { } inner } when inner.Message != e.Message => $"{e.Message} ({inner.Message})",
             _ => e.Message,

@@ -288,7 +288,7 @@ internal static class PostgresQueries
     public const string Settings = $"SELECT name, {ServerValue}, unit FROM pg_settings s WHERE context <> 'internal'";
 
     /// <summary>
-    /// The server's system identifier and recovery state, and its timeline (on a primary) or LSN (on a standby).
+    /// The server's system identifier and recovery state, its timeline (only on a primary), and its LSN.
     /// </summary>
     /// <remarks>
     /// This is plain SQL that the rewind user can run, so no replication connection has to be allowed. The
@@ -298,7 +298,8 @@ internal static class PostgresQueries
         SELECT (SELECT system_identifier::text FROM pg_control_system()),
                r.in_recovery,
                CASE WHEN NOT r.in_recovery THEN substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) END,
-               CASE WHEN r.in_recovery THEN GREATEST(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())::text END
+               CASE WHEN r.in_recovery THEN GREATEST(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+                    ELSE pg_current_wal_flush_lsn() END::text
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
         """;
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Sql;
 
@@ -11,22 +12,15 @@ internal static class ProbeRow
 {
     /// <summary>Parses the row, in which SQL NULL is null.</summary>
     /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
-    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(object?[] values, Instant queriedAt)
+    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(object?[] row, Instant queriedAt)
     {
-        var row = new Columns(values);
-        var inRecovery = row.GetBoolean(ProbeColumn.InRecovery);
+        var inRecovery = (bool)row[ProbeColumn.InRecovery]!;
         var checkpointTimeline = ReadTimeline(row, ProbeColumn.CheckpointTimeline);
         var receivedTimeline = ReadTimeline(row, ProbeColumn.ReceivedTimeline);
         var timeline = inRecovery
             ? GetStandbyTimeline(row, receivedTimeline, checkpointTimeline)
-            : new Timeline(
-                uint.Parse(
-                    row.GetString(ProbeColumn.PrimaryTimeline),
-                    NumberStyles.AllowHexSpecifier,
-                    CultureInfo.InvariantCulture
-                )
-            );
-        var restoreCommand = row.GetString(ProbeColumn.RestoreCommand);
+            : WalSegment.ParseTimeline((string)row[ProbeColumn.PrimaryTimeline]!);
+        var restoreCommand = (string)row[ProbeColumn.RestoreCommand]!;
         var reading = new SqlReading.Answered
         {
             QueriedAt = queriedAt,
@@ -37,33 +31,30 @@ internal static class ProbeRow
             Replayed = ReadLsn(row, ProbeColumn.ReplayLsn),
             LatestEnd = ReadLsn(row, ProbeColumn.LatestEndLsn),
             ReplayedAt = ReadTimestamp(row, ProbeColumn.ReplayTimestamp),
-            ReplayPaused = row.GetBoolean(ProbeColumn.IsReplayPaused),
-            IsReplayingLocalWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
+            ReplayPaused = (bool)row[ProbeColumn.IsReplayPaused]!,
+            IsReplayingLocalWal = (bool)row[ProbeColumn.IsReplayingLocalWal]!,
             ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : ReplicationState.None,
-            IsWalReceiverHung = row.GetBoolean(ProbeColumn.IsWalReceiverHung),
-            ReplayBlocker = row.IsDBNull(ProbeColumn.ReplayBlocker) ? null : row.GetString(ProbeColumn.ReplayBlocker),
+            IsWalReceiverHung = (bool)row[ProbeColumn.IsWalReceiverHung]!,
+            ReplayBlocker = (string?)row[ProbeColumn.ReplayBlocker],
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
-            SynchronousCommit = row.GetString(ProbeColumn.SynchronousCommit),
-            SynchronousStandbyNames = row.GetString(ProbeColumn.SynchronousStandbyNames),
-            IsCheckpointerIdle =
-                !row.IsDBNull(ProbeColumn.IsCheckpointerIdle) && row.GetBoolean(ProbeColumn.IsCheckpointerIdle),
-            CheckpointerPid = row.IsDBNull(ProbeColumn.CheckpointerPid)
-                ? null
-                : row.GetInt32(ProbeColumn.CheckpointerPid),
+            SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
+            SynchronousStandbyNames = (string)row[ProbeColumn.SynchronousStandbyNames]!,
+            IsCheckpointerIdle = row[ProbeColumn.IsCheckpointerIdle] is true,
+            CheckpointerPid = (int?)row[ProbeColumn.CheckpointerPid],
             WalSenders = ReadWalSenders(row, ProbeColumn.WalSendersJson),
             Slots = ReadSlots(row, ProbeColumn.SlotsJson),
         };
-        return (reading, row.GetInt32(ProbeColumn.ServerVersion), receivedTimeline.IsKnown);
+        return (reading, (int)row[ProbeColumn.ServerVersion]!, receivedTimeline.IsKnown);
     }
 
-    private static Timeline GetStandbyTimeline(Columns row, Timeline received, Timeline checkpoint) =>
+    private static Timeline GetStandbyTimeline(object?[] row, Timeline received, Timeline checkpoint) =>
         received.IsKnown ? received : Timeline.Max(checkpoint, ReadTimeline(row, ProbeColumn.MinRecoveryTimeline));
 
-    private static ReplicationState GetReplicationState(Columns row, string restoreCommand)
+    private static ReplicationState GetReplicationState(object?[] row, string restoreCommand)
     {
-        if (!row.IsDBNull(ProbeColumn.ReceiverStatus) && row.GetString(ProbeColumn.ReceiverStatus) == "streaming")
+        if (row[ProbeColumn.ReceiverStatus] is "streaming")
         {
             return ReplicationState.Streaming;
         }
@@ -71,7 +62,7 @@ internal static class ProbeRow
         return restoreCommand.Length > 0 ? ReplicationState.InArchiveRecovery : ReplicationState.None;
     }
 
-    private static ImmutableArray<WalSender> ReadWalSenders(Columns row, int column) =>
+    private static ImmutableArray<WalSender> ReadWalSenders(object?[] row, int column) =>
         ReadJsonRows(row, column, entry => new WalSender(
             entry[0].GetInt32(),
             ReadString(entry[1]) ?? "",
@@ -111,7 +102,7 @@ internal static class ProbeRow
             _ => WalSenderSyncState.Unknown,
         };
 
-    private static ImmutableArray<SlotReading> ReadSlots(Columns row, int column) =>
+    private static ImmutableArray<SlotReading> ReadSlots(object?[] row, int column) =>
         ReadJsonRows(row, column, entry => new SlotReading(
             ReadString(entry[0]) ?? "",
             IsPhysical: ReadString(entry[1]) == "physical",
@@ -131,14 +122,14 @@ internal static class ProbeRow
                 entry[10].ValueKind == JsonValueKind.True && entry[11].ValueKind == JsonValueKind.True,
         });
 
-    private static ImmutableArray<T> ReadJsonRows<T>(Columns row, int column, Func<JsonElement, T> read)
+    private static ImmutableArray<T> ReadJsonRows<T>(object?[] row, int column, Func<JsonElement, T> read)
     {
-        if (row.IsDBNull(column))
+        if (row[column] is null)
         {
             return [];
         }
 
-        using var document = JsonDocument.Parse(row.GetString(column));
+        using var document = JsonDocument.Parse((string)row[column]!);
         return [.. document.RootElement.EnumerateArray().Select(read)];
     }
 
@@ -148,14 +139,14 @@ internal static class ProbeRow
     private static Lsn ReadLsn(JsonElement element) =>
         Lsn.TryParse(ReadString(element), out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Lsn ReadLsn(Columns row, int column) =>
-        !row.IsDBNull(column) && Lsn.TryParse(row.GetString(column), out var lsn) ? lsn : Lsn.Unknown;
+    private static Lsn ReadLsn(object?[] row, int column) =>
+        Lsn.TryParse((string?)row[column], out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Timeline ReadTimeline(Columns row, int column) =>
-        row.IsDBNull(column) ? Timeline.Unknown : new Timeline((uint)row.GetInt32(column));
+    private static Timeline ReadTimeline(object?[] row, int column) =>
+        row[column] is null ? Timeline.Unknown : new Timeline((uint)(int)row[column]!);
 
-    private static DateTimeOffset? ReadTimestamp(Columns row, int column) =>
-        row.IsDBNull(column) ? null : ReadTimestamp(row.GetDouble(column));
+    private static DateTimeOffset? ReadTimestamp(object?[] row, int column) =>
+        row[column] is null ? null : ReadTimestamp((double)row[column]!);
 
     /// <summary>
     /// Converts seconds since the Unix epoch to a timestamp. Returns null outside the years 1970 to 9999, because
@@ -165,19 +156,6 @@ internal static class ProbeRow
         epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(epochSeconds * TimeSpan.TicksPerSecond))
             : null;
-
-    private readonly struct Columns(object?[] values)
-    {
-        public bool IsDBNull(int column) => values[column] is null;
-
-        public bool GetBoolean(int column) => (bool)values[column]!;
-
-        public int GetInt32(int column) => (int)values[column]!;
-
-        public double GetDouble(int column) => (double)values[column]!;
-
-        public string GetString(int column) => (string)values[column]!;
-    }
 
     /// <summary>The column positions in <see cref="PostgresQueries.Probe"/>.</summary>
     private static class ProbeColumn

@@ -29,7 +29,8 @@ internal static class SimpleQueryProtocol
     /// <exception cref="IOException">The connection broke.</exception>
     public static async Task SendAsync(Stream stream, string[] statements, CancellationToken cancellationToken)
     {
-        await stream.WriteAsync(statements.SelectMany(BuildQueryMessage).ToArray(), cancellationToken);
+        var messages = statements.SelectMany(sql => BuildMessage('Q', sql + '\0'));
+        await stream.WriteAsync(messages.ToArray(), cancellationToken);
         await stream.FlushAsync(cancellationToken);
     }
 
@@ -70,9 +71,10 @@ internal static class SimpleQueryProtocol
         }
     }
 
-    private static byte[] BuildQueryMessage(string sql)
+    /// <summary>Prefixes a body with its type and length.</summary>
+    public static byte[] BuildMessage(char type, string body)
     {
-        byte[] message = [(byte)'Q', 0, 0, 0, 0, .. Encoding.UTF8.GetBytes(sql), 0];
+        byte[] message = [(byte)type, 0, 0, 0, 0, .. Encoding.UTF8.GetBytes(body)];
         BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), message.Length - 1);
         return message;
     }

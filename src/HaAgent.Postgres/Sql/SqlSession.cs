@@ -1,5 +1,6 @@
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
+using HaAgent.Model.Values;
 using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
@@ -7,8 +8,7 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>A connection with one deadline for connecting and for all of its statements.</summary>
 internal sealed class SqlSession : IAsyncDisposable
 {
-    private CancellationTokenSource _deadline;
-    private CancellationTokenSource _linked;
+    private TimeoutScope _deadline;
     private CancellationToken _callerToken;
     private SessionSource _source;
     private NpgsqlDataSource _dataSource;
@@ -35,7 +35,7 @@ internal sealed class SqlSession : IAsyncDisposable
     /// Returns the stream for exchanging protocol messages directly. The session's deadline does not apply to the
     /// stream, and the session must not run statements afterward.
     /// </summary>
-    public Stream TakeStream() => WalSenderQuery.GetStream(_connection);
+    public Stream TakeStream() => NpgsqlStream.Get(_connection);
 
     /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>
@@ -61,13 +61,11 @@ internal sealed class SqlSession : IAsyncDisposable
     }
 
     /// <summary>Replaces the deadline and the cancellation token. No statement may be running.</summary>
-    [MemberNotNull(nameof(_deadline), nameof(_linked))]
+    [MemberNotNull(nameof(_deadline))]
     public void SetDeadline(TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        _linked?.Dispose();
         _deadline?.Dispose();
-        _deadline = new CancellationTokenSource(timeout, clock);
-        _linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _deadline.Token);
+        _deadline = new TimeoutScope(timeout, clock, cancellationToken);
         _callerToken = cancellationToken;
     }
 
@@ -137,7 +135,6 @@ internal sealed class SqlSession : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await CloseAsync();
-        _linked.Dispose();
         _deadline.Dispose();
     }
 
@@ -213,7 +210,7 @@ internal sealed class SqlSession : IAsyncDisposable
     {
         try
         {
-            return await work(_linked.Token);
+            return await work(_deadline.Token);
         }
         catch (OperationCanceledException) when (!_callerToken.IsCancellationRequested)
         {

@@ -1,8 +1,6 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Npgsql;
-using Npgsql.Internal;
 
 namespace HaAgent.Postgres.Sql;
 
@@ -27,7 +25,7 @@ internal static partial class WalSenderQuery
     {
         try
         {
-            var stream = GetStream(connection);
+            var stream = NpgsqlStream.Get(connection);
             await SimpleQueryProtocol.SendAsync(stream, [InsertParameters(sql, parameters)], cancellationToken);
             return (await SimpleQueryProtocol.ReadAsync(stream, cancellationToken)).Rows;
         }
@@ -46,18 +44,6 @@ internal static partial class WalSenderQuery
                     var value = parameters[int.Parse(match.ValueSpan[1..], CultureInfo.InvariantCulture) - 1];
                     return $"({PostgresQueries.QuoteLiteral(value)}::text)";
                 });
-
-#pragma warning disable NPG9001 // The connector is Npgsql's internal API. The package version is pinned.
-    /// <summary>Returns the stream of an open connection, above TLS.</summary>
-    public static Stream GetStream(NpgsqlConnection connection) =>
-        GetStream(GetConnector(connection) ?? throw new IOException("The connection is closed."));
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Connector")]
-    private static extern NpgsqlConnector? GetConnector(NpgsqlConnection connection);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_stream")]
-    private static extern ref Stream GetStream(NpgsqlConnector connector);
-#pragma warning restore NPG9001
 
     [GeneratedRegex(@"\$[0-9]+")]
     private static partial Regex Placeholder();

@@ -49,12 +49,7 @@ internal sealed class RemotePrimaryLocator(ServerContext context)
 
         try
         {
-            await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(address),
-                context.Clock,
-                Timeout,
-                cancellationToken
-            );
+            await using var session = await context.ConnectAsync(address, Timeout, cancellationToken);
             var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
             return (row[1] is true, Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown);
         }

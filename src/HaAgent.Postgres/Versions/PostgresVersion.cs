@@ -1,11 +1,12 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace HaAgent.Postgres.Versions;
 
 /// <summary>
 /// A PostgreSQL version in the format of <c>server_version_num</c>: 150018 is 15.18. Zero means unknown.
 /// </summary>
-public readonly record struct PostgresVersion(int Number)
+public readonly partial record struct PostgresVersion(int Number)
 {
     public const int OldestMajor = 13;
     public const int NewestMajor = 19;
@@ -27,15 +28,8 @@ public readonly record struct PostgresVersion(int Number)
     /// </summary>
     internal bool Has(PostgresCapability capability)
     {
-        foreach (var (rowCapability, from, until) in CapabilityTable.Rows)
-        {
-            if (rowCapability == capability)
-            {
-                return Major >= from && Major < until;
-            }
-        }
-
-        return false;
+        var (_, from, until) = CapabilityTable.Rows.First(row => row.Capability == capability);
+        return Major >= from && Major < until;
     }
 
     /// <summary>
@@ -44,46 +38,33 @@ public readonly record struct PostgresVersion(int Number)
     /// </summary>
     public static bool TryParse(string? text, out PostgresVersion version)
     {
-        version = default;
-        const string Product = "(PostgreSQL) ";
-        var productStart = text?.IndexOf(Product, StringComparison.Ordinal) ?? -1;
-        var number = (productStart >= 0 ? text![(productStart + Product.Length)..] : text ?? "").AsSpan().Trim();
-        var major = TakeDigits(number);
-        if (major.IsEmpty || !int.TryParse(major, NumberStyles.None, CultureInfo.InvariantCulture, out var majorNumber))
-        {
-            return false;
-        }
+        var match = VersionPattern().Match(text?.Split("(PostgreSQL) ", 2)[^1] ?? "");
+        version = new PostgresVersion((GetNumber("major") * 10000) + GetNumber("minor"));
+        return match.Success;
 
-        var rest = number[major.Length..];
-        var minor = rest.StartsWith(".") ? TakeDigits(rest[1..]) : [];
-        var minorNumber = 0;
-        if (!minor.IsEmpty && !int.TryParse(minor, NumberStyles.None, CultureInfo.InvariantCulture, out minorNumber))
-        {
-            return false;
-        }
+        int GetNumber(string group) => int.Parse('0' + match.Groups[group].Value, CultureInfo.InvariantCulture);
+    }
 
-        if (majorNumber > 9999 || minorNumber > 9999)
+    /// <summary>Reads the major version from <c>PG_VERSION</c>. It is unknown if the file cannot be read.</summary>
+    internal static PostgresVersion OfDataDirectory(string dataDirectory)
+    {
+        try
         {
-            return false;
+            return TryParse(File.ReadAllText(Path.Combine(dataDirectory, "PG_VERSION")), out var found)
+                ? found
+                : Unknown;
         }
-
-        version = new PostgresVersion((majorNumber * 10000) + minorNumber);
-        return true;
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return Unknown;
+        }
     }
 
     public override string ToString() =>
         IsKnown ? string.Create(CultureInfo.InvariantCulture, $"{Major}.{Number % 10000}") : "unknown";
 
-    private static ReadOnlySpan<char> TakeDigits(ReadOnlySpan<char> text)
-    {
-        var length = 0;
-        while (length < text.Length && char.IsAsciiDigit(text[length]))
-        {
-            length++;
-        }
-
-        return text[..length];
-    }
+    [GeneratedRegex(@"\A\s*(?>(?<major>[0-9]{1,4})(\.(?<minor>[0-9]{1,4}))?)(?![0-9])")]
+    private static partial Regex VersionPattern();
 }
 
 /// <summary>The features that differ between the supported PostgreSQL versions.</summary>
@@ -95,23 +76,11 @@ internal enum PostgresCapability
     /// <summary>Statistics are kept in files, in <c>stats_temp_directory</c>.</summary>
     StatisticsInFiles,
 
-    /// <summary>A reload applies a changed <c>restore_command</c>.</summary>
-    ReloadableRestoreCommand,
-
-    /// <summary>
-    /// A standby pauses replay instead of shutting down if a parameter such as <c>max_connections</c> is lower than on
-    /// the primary.
-    /// </summary>
-    PauseOnInsufficientParameters,
-
     /// <summary>pg_rewind supports <c>--config-file</c>.</summary>
     RewindConfigFile,
 
     /// <summary>The parameter <c>archive_library</c> exists.</summary>
     ArchiveLibrary,
-
-    /// <summary>pg_basebackup supports server-side compression.</summary>
-    ServerSideCompression,
 
     /// <summary>libpq supports <c>sslcrldir</c>.</summary>
     SslCrlDirectory,
@@ -152,11 +121,8 @@ internal static class CapabilityTable
     [
         (PostgresCapability.PromoteTriggerFile, 12, 16),
         (PostgresCapability.StatisticsInFiles, 12, 15),
-        (PostgresCapability.ReloadableRestoreCommand, 14, NoUpperBound),
-        (PostgresCapability.PauseOnInsufficientParameters, 14, NoUpperBound),
         (PostgresCapability.RewindConfigFile, 15, NoUpperBound),
         (PostgresCapability.ArchiveLibrary, 15, NoUpperBound),
-        (PostgresCapability.ServerSideCompression, 15, NoUpperBound),
         (PostgresCapability.SslCrlDirectory, 14, NoUpperBound),
         (PostgresCapability.SslNegotiation, 17, NoUpperBound),
         (PostgresCapability.FailoverSlots, 17, NoUpperBound),

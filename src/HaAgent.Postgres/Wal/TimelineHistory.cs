@@ -51,11 +51,7 @@ internal static class TimelineHistory
                 ? new HistoryFile(Parse(File.ReadAllText(path)), new DateTimeOffset(File.GetLastWriteTimeUtc(path)))
                 : null;
         }
-        catch (IOException)
-        {
-            return null;
-        }
-        catch (UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
         }

@@ -40,13 +40,13 @@ internal static class TimelinePlaceholders
             var path = GetPath(dataDirectory, new Timeline(taken));
             if (!File.Exists(path))
             {
-                AtomicFile.Write(
+                AtomicFile.WriteData(
                     path,
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"{CommentPrefix}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
                     ),
-                    AtomicFile.GetDefaultMode(path, dataDirectory)
+                    dataDirectory
                 );
                 skipped++;
             }

@@ -80,7 +80,7 @@ internal static class WalChunkFiles
         if (!File.Exists(stem + ".done") && !File.Exists(stem + ".ready"))
         {
             var path = stem + (archivesOnStandby ? ".ready" : ".done");
-            AtomicFile.Write(path, "", AtomicFile.GetDefaultMode(path, dataDirectory));
+            AtomicFile.WriteData(path, "", dataDirectory);
         }
     }
 

@@ -26,7 +26,6 @@ internal sealed record WalPageReader(
     ushort Magic
 )
 {
-    private const int NameLength = 24;
     private const uint MinSegmentBytes = 1 << 20;
     private const uint MinPageBytes = 1 << 10;
     private const uint MaxPageBytes = 1 << 16;
@@ -36,7 +35,7 @@ internal sealed record WalPageReader(
         Directory
             .EnumerateFiles(walDirectory)
             .Select(path => Path.GetFileName(path))
-            .Where(name => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper))
+            .Where(WalSegment.IsSegmentName)
             .OrderDescending(StringComparer.Ordinal)
             .Select(name => TryOpen(walDirectory, name, systemIdentifier))
             .FirstOrDefault(segment => segment is not null);
@@ -83,11 +82,7 @@ internal sealed record WalPageReader(
     public byte[]? ReadBytes(ulong lsn, int length) => Read(GetSegmentPath(lsn), (long)(lsn % Size), length);
 
     /// <summary>Returns the path of this timeline's segment that contains the LSN.</summary>
-    public string GetSegmentPath(ulong lsn) =>
-        Path.Combine(
-            WalDirectory,
-            string.Create(CultureInfo.InvariantCulture, $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}")
-        );
+    public string GetSegmentPath(ulong lsn) => Path.Combine(WalDirectory, WalSegment.GetName(Timeline, lsn, Size));
 
     private static WalPageReader? TryOpen(string walDirectory, string name, string systemIdentifier)
     {
@@ -107,17 +102,14 @@ internal sealed record WalPageReader(
         }
 
         var page = new WalPage(header);
-        var start = ((ulong)ParseNamePart(name, 1) << 32) + ((ulong)ParseNamePart(name, 2) * size);
+        var start = WalSegment.ParseStart(name, size);
         return page.Start == start
-            ? new WalPageReader(walDirectory, new Timeline(ParseNamePart(name, 0)), start, size, pageSize, page.Magic)
+            ? new WalPageReader(walDirectory, WalSegment.ParseTimeline(name), start, size, pageSize, page.Magic)
             : null;
     }
 
     private static bool AreValidSizes(uint segment, uint page) =>
         BitOperations.IsPow2(segment) && segment >= MinSegmentBytes && page is >= MinPageBytes and <= MaxPageBytes;
-
-    private static uint ParseNamePart(string name, int index) =>
-        uint.Parse(name.AsSpan(index * 8, 8), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
     /// <summary>Reads a byte range. Returns null if the file is missing or too short.</summary>
     private static byte[]? Read(string path, long offset, int length)

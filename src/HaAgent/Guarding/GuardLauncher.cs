@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using HaAgent.Guard.Processes;
+using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Guarding;
 
@@ -47,24 +47,17 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
         }
 
         var guardExecutable = agentExecutable + GuardExecutableSuffix;
-        var startInfo = new ProcessStartInfo(
-            _useAgentExecutable || !File.Exists(guardExecutable) ? agentExecutable : guardExecutable,
-            ["guard", recordPath]
-        )
+        var program = _useAgentExecutable || !File.Exists(guardExecutable) ? agentExecutable : guardExecutable;
+        var command = new Command(program, ["guard", recordPath])
         {
-            UseShellExecute = false,
+            // The guard locks its memory, so keep its heap small. The value is hexadecimal: 16 MiB.
+            Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "1000000" },
+            IsWithheld = IsAgentOnlyVariable,
+            InheritsOutput = true,
         };
-        foreach (var name in startInfo.Environment.Keys.Where(IsAgentOnlyVariable).ToList())
-        {
-            startInfo.Environment.Remove(name);
-        }
-
-        // The guard locks its memory and does not allocate while it monitors, so keep its heap small. The value is
-        // hexadecimal: 16 MiB.
-        startInfo.Environment["DOTNET_GCHeapHardLimit"] = "1000000";
         try
         {
-            if (StartAndAttach(startInfo, recordPath) is { } guard)
+            if (StartAndAttach(command, recordPath) is { } guard)
             {
                 return guard;
             }
@@ -84,9 +77,9 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
     /// Starts the process and waits until it can be identified as a guard. A guard is identified by its command line,
     /// which is briefly empty in a new process.
     /// </summary>
-    private static GuardProcess? StartAndAttach(ProcessStartInfo startInfo, string recordPath)
+    private static GuardProcess? StartAndAttach(Command command, string recordPath)
     {
-        using var process = Process.Start(startInfo)!; // Null is returned only with UseShellExecute.
+        using var process = ProcessRunner.Start(command);
         GuardProcess? guard = null;
         SpinWait.SpinUntil(
             () => (guard = GuardProcess.TryOpen(process.Id, recordPath)) is not null || process.HasExited,

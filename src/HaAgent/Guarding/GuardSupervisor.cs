@@ -1,5 +1,6 @@
 using System.Text;
 using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
 using HaAgent.Model.Values;
 
@@ -79,7 +80,7 @@ internal sealed class GuardSupervisor : IDisposable
     public void Start()
     {
         var self = Environment.ProcessId;
-        _deadlineRecord.Agent = (self, GuardProcess.GetStartTicks(self));
+        _deadlineRecord.Agent = (self, ProcFs.GetStartTicks(self));
         _thread.Start();
     }
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Scripts;
 
@@ -90,34 +90,30 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
 
         cancellationToken.ThrowIfCancellationRequested();
         ScriptLog.Started(logger, name);
-        if (!TryStart(command, out var process, out var problem))
+        var killed = Task.CompletedTask;
+        var script = new Command("/bin/sh", [.. ShellArguments, .. command])
         {
-            return problem;
-        }
-
-        var pid = process.Id;
-        var exit = WaitForExitCodeAsync(process);
-        Completion = exit;
-        using var deadline = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+            IsWithheld = ProcessEnvironment.IsAgentOnly,
+            UseCLocale = false,
+            InheritsOutput = true,
+            OnKilled = process => killed = WaitForKilledProcessAsync(name, process),
+        };
+        var run = new ProcessRunner(clock, kill).RunAsync(script, timeout, cancellationToken);
+        Completion = WaitForExitAsync();
         try
         {
-            return DescribeFailure(await exit.WaitAsync(linked.Token));
+            return DescribeFailure(await run, timeout);
         }
         catch (OperationCanceledException)
         {
-            // Switch threads before killing. The cancellation may have come from the event loop thread, which must not
-            // be delayed because it may be about to fence PostgreSQL.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            Kill(name, process);
-            Completion = WaitForKilledProcessAsync(name, pid, exit);
-            if (cancellationToken.IsCancellationRequested)
-            {
-                ScriptLog.Canceled(logger, name);
-                throw;
-            }
+            ScriptLog.Canceled(logger, name);
+            throw;
+        }
 
-            return $"it took longer than {timeout.TotalSeconds:0} s and was killed";
+        async Task WaitForExitAsync()
+        {
+            await Task.WhenAny(run);
+            await killed;
         }
     }
 
@@ -125,84 +121,32 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
     /// Describes an exit code; returns null for success. The shell exits with 126 or 127 when it cannot execute a
     /// command.
     /// </summary>
-    private static string? DescribeFailure(int exitCode) =>
-        exitCode switch
+    private static string? DescribeFailure(ProcessResult result, TimeSpan timeout) =>
+        result.ExitCode switch
         {
             0 => null,
+            null when result.HasTimedOut => $"it took longer than {timeout.TotalSeconds:0} s and was killed",
+            null => result.Error,
             126 => "exit code 126: the script, or a command that it calls, is not executable",
             127 => "exit code 127: the script, or a command that it calls, was not found",
-            _ => $"exit code {exitCode}",
+            _ => $"exit code {result.ExitCode}",
         };
 
-    private static bool TryStart(
-        ImmutableArray<string> command,
-        [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Process? process,
-        [System.Diagnostics.CodeAnalysis.NotNullWhen(false)] out string? problem
-    )
+    private async Task WaitForKilledProcessAsync(string name, KilledProcess process)
     {
-        var startInfo = new ProcessStartInfo("/bin/sh", ShellArguments.Concat(command))
+        if (process.Problem is { } problem)
         {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-        };
-        foreach (var name in startInfo.Environment.Keys.Where(ProcessEnvironment.IsAgentOnly).ToList())
-        {
-            startInfo.Environment.Remove(name);
+            ScriptLog.NotAllKilled(logger, name, problem);
         }
 
-        process = new Process { StartInfo = startInfo };
         try
         {
-            process.Start();
-            process.StandardInput.Close();
-            problem = null;
-            return true;
-        }
-        catch (Exception e) when (e is Win32Exception or IOException or InvalidOperationException)
-        {
-            process.Dispose();
-            process = null;
-            problem = $"it could not be started: {e.Message}";
-            return false;
-        }
-    }
-
-    private static async Task<int> WaitForExitCodeAsync(Process process)
-    {
-        using (process)
-        {
-            await process.WaitForExitAsync(CancellationToken.None);
-            return process.ExitCode;
-        }
-    }
-
-    private void Kill(string name, Process process)
-    {
-        try
-        {
-            (kill ?? (tree => tree.Kill(entireProcessTree: true)))(process);
-        }
-        catch (InvalidOperationException)
-        {
-            // The process has already exited.
-        }
-        catch (Exception e) when (e is Win32Exception or AggregateException)
-        {
-            // For example, a child process runs as another user through sudo.
-            ScriptLog.NotAllKilled(logger, name, e.Message);
-        }
-    }
-
-    private async Task WaitForKilledProcessAsync(string name, int pid, Task exit)
-    {
-        try
-        {
-            await exit.WaitAsync(KillTimeout, clock);
+            await process.Exited.WaitAsync(KillTimeout, clock);
         }
         catch (TimeoutException)
         {
-            ScriptLog.CannotBeKilled(logger, name, pid);
-            await exit;
+            ScriptLog.CannotBeKilled(logger, name, process.Pid);
+            await process.Exited;
         }
     }
 }

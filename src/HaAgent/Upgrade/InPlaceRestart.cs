@@ -1,10 +1,9 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Local;
 using HaAgent.Linux;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
+using HaAgent.Postgres.Processes;
 using HaAgent.Runtime.Status;
 using HaAgent.Settings;
 
@@ -108,7 +107,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
                 ? $"{setting} has changed in the configuration, and such a change needs a stop and a start of the agent"
                 : await RunCheckCommandAsync();
         }
-        catch (Exception e) when (e is ConfigurationException or Win32Exception)
+        catch (ConfigurationException e)
         {
             return e.Message;
         }
@@ -116,30 +115,23 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
 
     private async Task<string?> RunCheckCommandAsync()
     {
-        var startInfo = new ProcessStartInfo(_executable, [CheckCommand, .. _arguments])
+        var command = new Command(_executable, [CheckCommand, .. _arguments])
         {
-            RedirectStandardError = true,
+            Environment = configuration.GetEnvironment(),
+            IsWithheld = _ => false,
+            UseCLocale = false,
         };
-        foreach (var (name, value) in configuration.GetEnvironment())
+        var result = await new ProcessRunner(TimeProvider.System).RunAsync(
+            command,
+            CheckTimeout,
+            CancellationToken.None
+        );
+        return result.ExitCode switch
         {
-            startInfo.Environment[name] = value;
-        }
-
-        using var timeout = new CancellationTokenSource(CheckTimeout);
-        using var process = Process.Start(startInfo)!; // Null is returned only with UseShellExecute.
-        try
-        {
-            var errors = await process.StandardError.ReadToEndAsync(timeout.Token);
-            await process.WaitForExitAsync(timeout.Token);
-            return process.ExitCode == 0
-                ? null
-                : $"{_executable} would not start (exit code {process.ExitCode}): {errors.Trim()}";
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            return $"{_executable} did not check the configuration within {CheckTimeout.TotalSeconds} s";
-        }
+            0 => null,
+            null => result.Error,
+            var code => $"{_executable} would not start (exit code {code}): {result.Error.Trim()}",
+        };
     }
 
     /// <summary>

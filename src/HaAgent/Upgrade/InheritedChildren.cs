@@ -1,4 +1,4 @@
-using System.Globalization;
+using HaAgent.Guard.Linux;
 using HaAgent.Linux;
 
 namespace HaAgent.Upgrade;
@@ -12,11 +12,8 @@ internal static class InheritedChildren
     /// <summary>Call this method before any process is started.</summary>
     public static void ReapInBackground()
     {
-        var list = $"/proc/self/task/{Environment.ProcessId}/children";
-        var children = File.Exists(list) ? File.ReadAllText(list) : "";
-        foreach (var child in children.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var pid in ProcFs.ListChildren(Environment.ProcessId))
         {
-            var pid = int.Parse(child, CultureInfo.InvariantCulture);
             new Thread(() => Reap(pid)) { IsBackground = true, Name = "haagent-reaper" }.Start();
         }
     }

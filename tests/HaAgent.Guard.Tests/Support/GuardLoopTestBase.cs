@@ -36,7 +36,7 @@ public abstract class GuardLoopTestBase : IDisposable
         _logFile = File.OpenHandle(LogPath, FileMode.CreateNew, FileAccess.Write, FileShare.Read);
         _agent = _postgres.Run("/bin/sh", "/", "-c", "read _");
         _record = DeadlineRecord.Open(_runDirectory.Path, _postgres.DataDirectory);
-        _record.Agent = (_agent.Id, GuardProcess.GetStartTicks(_agent.Id));
+        _record.Agent = (_agent.Id, ProcFs.GetStartTicks(_agent.Id));
         _record.RegisterGuard(Environment.ProcessId);
         _wakeUps = new WakeUpListener(_record.Path);
         _server = new ServerProcesses([_record.GetDataDirectory().ToArray()], MayKill);

@@ -238,7 +238,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         File.SetUnixFileMode(Path.Combine(unreadableCluster, "postgresql.conf"), UnixFileMode.None);
         Directory.CreateDirectory(unreadableDirectory, UnixFileMode.None);
 
-        var found = LayoutCheck.FindProblem(options, [], debianConfigRoot: Path.Combine(a.RootDirectory, "etc"));
+        var found = LayoutCheck.FindProblem(options, [], debianConfigRoot: Path.Combine(a.RootDirectory, "etc"))?.Text;
 
         Directory.Delete(unreadableDirectory); // The recursive cleanup could not open this directory.
         Assert.EndsWith(

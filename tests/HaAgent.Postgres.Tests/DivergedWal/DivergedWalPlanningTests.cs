@@ -44,14 +44,6 @@ public class DivergedWalPlanningTests
     }
 
     [Theory]
-    [InlineData(0x1000028, 34, 0x1000050)]
-    [InlineData(0x1001FE0, 32, 0x1002000)]
-    [InlineData(0x1001FE0, 34, 0x1002020)]
-    [InlineData(0x1FFFFE0, 34, 0x2000030)]
-    public void IncludesPageHeadersInEndOfRecord(ulong start, ulong length, ulong end) =>
-        Assert.Equal(new Lsn(end), WalRangeReader.GetEndOfRecord(new(start), length, segmentSize: 16 << 20));
-
-    [Theory]
     [InlineData("true", "")]
     [InlineData("""{ "max_size": "1 gigabyte" }""", ".max_size")]
     [InlineData("""{ "max_size": 1024 }""", ".max_size")]

@@ -37,20 +37,13 @@ public sealed class NodeRecordFileTests
         );
 
     [Fact]
-    public async Task AppliesOnlyToItsCluster_UnlessFileNamesNone()
+    public async Task AppliesOnlyToItsCluster()
     {
         await using var a = await TestServer.OpenAsync();
         using var file = await OpenAsync(a);
         TestServer.AssertSucceeded(await file.SaveAsync(Record, TestServer.Cancellation));
         using var other = await OpenAsync(a, "/other/demo/");
         Assert.Null(other.Read());
-
-        var path = $"{a.Options.DataDirectory}.haagent-record";
-        var json = JsonNode.Parse(await File.ReadAllTextAsync(path, TestServer.Cancellation))!.AsObject();
-        json.Remove("cluster");
-        await File.WriteAllTextAsync(path, json.ToJsonString(), TestServer.Cancellation);
-        using var unnamed = await OpenAsync(a, "/other/demo/");
-        Assert.Equal(Record.HighestPosition, unnamed.Read()?.HighestPosition);
     }
 
     [Fact]
@@ -99,12 +92,12 @@ public sealed class NodeRecordFileTests
     }
 
     [Fact]
-    public async Task ReadsFileOfEarlierVersion()
+    public async Task ReadsRecordWithoutUpstream()
     {
         const string Content = """
             {"system_identifier":"1","copy_id":"","timeline":3,"lsn":40,"unverified":false,"newer_history":false,
             "cluster_timeline":4,"dcs_cluster_id":14841639068965178418,"dcs_revision":17,"sync_leader":"",
-            "sync_quorum":0,"sync_standbys":[]}
+            "sync_quorum":0,"sync_standbys":[],"cluster":"/service/demo/"}
             """;
         await using var a = await TestServer.OpenAsync();
         await File.WriteAllTextAsync(GetPath(a), Content, TestServer.Cancellation);

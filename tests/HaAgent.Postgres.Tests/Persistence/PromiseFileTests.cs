@@ -29,17 +29,12 @@ public class PromiseFileTests
     }
 
     [Fact]
-    public async Task AppliesOnlyToItsCluster_UnlessFileNamesNone()
+    public async Task AppliesOnlyToItsCluster()
     {
         await using var a = await TestServer.OpenAsync();
         var given = CreatePromise(Ttl);
         await OpenFile(a).SaveAsync(given, TestServer.Cancellation);
         Assert.Null(OpenFile(a, "/service/other/").Read());
-
-        var path = $"{a.Options.DataDirectory}.haagent-promise";
-        var lines = await File.ReadAllLinesAsync(path, TestServer.Cancellation);
-        await File.WriteAllLinesAsync(path, lines[..1], TestServer.Cancellation);
-        Assert.Equal(given.Until, OpenFile(a, "/service/other/").Read()?.Until);
     }
 
     [Fact]

@@ -37,14 +37,10 @@ public sealed class HbaCheckTests : IDisposable
     [InlineData("# host replication all all md5")]
     [InlineData("host replication replicator 127.0.0.1/32 md5; host replication replicator localhost md5")]
     [InlineData("host replication repl 10.0.0.0/24 md5")]
-    [InlineData("host replication replicator 10.0.1.0/24 md5")]
-    [InlineData("host replication replicator 10.0.1.0 255.255.255.0 md5")]
-    [InlineData("host replication replicator ::/0 md5")]
-    [InlineData("host \"replication\" replicator all md5")]
-    [InlineData("host replication all all reject; host replication replicator 10.0.0.2/32 md5")]
+    [InlineData("host replication all all reject")]
     public void Warns_WhenReplicationIsRefused(string rules) =>
         Assert.StartsWith(
-            "postgresql.pg_hba: no rule accepts replication connections of the user replicator from this member's network",
+            "postgresql.pg_hba: no rule accepts replication connections of the user replicator from other members",
             Assert.Single(GetWarnings($"{rules}; {Rewind}")),
             StringComparison.Ordinal
         );
@@ -58,17 +54,6 @@ public sealed class HbaCheckTests : IDisposable
         Assert.Matches("database postgres of the user rewinder", Assert.Single(GetWarnings($"{rules}; {Replication}")));
         Assert.Empty(GetWarnings($"{rules}; {Replication}", """{"postgresql": {"use_pg_rewind": false}}"""));
     }
-
-    [Theory]
-    [InlineData("hostssl", """{"parameters": {"ssl": "off"}}""", "or set ssl to on")]
-    [InlineData("hostssl", """{"authentication": {"replication": {"sslmode": "disable"}}}""", "no rule accepts")]
-    [InlineData("hostnossl", """{"authentication": {"replication": {"sslmode": "require"}}}""", "no rule accepts")]
-    [InlineData("host", """{"authentication": {"replication": {"password": null}}}""", "need a password")]
-    public void Warns_WhenCredentialsDoNotFitRule(string type, string change, string expected) =>
-        Assert.Matches(
-            expected,
-            Assert.Single(GetWarnings($"{type} replication all all md5; {Rewind}", $$"""{"postgresql": {{change}} }"""))
-        );
 
     [Fact]
     public void AcceptsAnyRemoteNetwork_WhenConnectAddressIsHostName()

@@ -136,6 +136,8 @@ public class CustomReplicaMethodTests
     [InlineData("mkdir", false, true, 1)]
     [InlineData("mkdir", true, true, 2)]
     [InlineData("ls", false, false, 2)]
+    [InlineData("test -d", false, false, 2)]
+    [InlineData("test ! -e", true, true, 2)]
     [InlineData("ls", true, true, 1)]
     public async Task Succeeds_WhetherCommandCreatesOrRequiresDirectory(
         string program,

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Postgres.Wal;
 using HaAgent.Testing;
@@ -36,6 +37,34 @@ public sealed class WalEndTests
         await a.StartAsync(asPrimary: false);
         Assert.Null(GetDirectoryReading(a).WalEnd);
         Assert.Equal(new(new(1), await QueryLsnAsync(a, "pg_last_wal_replay_lsn()")), end);
+    }
+
+    [Theory]
+    [InlineData("off")]
+    [InlineData("on")]
+    public async Task ControlFactsAgreeWithPgWaldump_AfterCleanStop(string archiveMode)
+    {
+        await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
+        {
+            configuration["postgresql"]!["parameters"]!["archive_mode"] = archiveMode;
+            configuration["postgresql"]!["parameters"]!["archive_command"] = "true";
+        });
+        await CommitAsync(a, 10);
+        await a.StopAsync();
+
+        var facts = (await a.Server.ReadControlAsync(TestServer.Cancellation))!;
+        var dump = new Command(
+            Path.Combine(PostgresInstallation.BinDirectory, "pg_waldump"),
+            [$"--path={GetWalDirectory(a)}", $"--start={facts.FinalPosition}", "--limit=1"]
+        );
+        var result = await new ProcessRunner(TestServer.Clock).RunAsync(
+            dump,
+            TestServer.WaitTimeout,
+            TestServer.Cancellation
+        );
+        Assert.Matches(archiveMode == "on" ? "desc: SWITCH" : "desc: CHECKPOINT_SHUTDOWN", result.Output);
+        await a.StartAsync(asPrimary: false);
+        Assert.Equal(await QueryLsnAsync(a, "pg_last_wal_replay_lsn()"), facts.EndOfCheckpoint);
     }
 
     [Theory]
