@@ -101,18 +101,17 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
     /// <summary>Enforces the timeout of a request, and classifies its failure.</summary>
     protected virtual async Task<MemberReply> SendAsync(Uri url, MemberRequest request, CancellationToken token)
     {
-        using var deadline = new CancellationTokenSource(request.Timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(token, deadline.Token);
+        using var deadline = new TimeoutScope(request.Timeout, clock, token);
         try
         {
-            return await ExchangeAsync(url, request, linked.Token).ConfigureAwait(false);
+            return await ExchangeAsync(url, request, deadline.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             token.ThrowIfCancellationRequested();
 
             // HttpClient has no timeout of its own except that for connecting.
-            var isUnsent = !deadline.IsCancellationRequested && e.InnerException is TimeoutException;
+            var isUnsent = !deadline.HasTimedOut && e.InnerException is TimeoutException;
             return new(Status: null, "no response in time", MemberFailure.Timeout, isUnsent);
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException)

@@ -92,13 +92,12 @@ internal sealed class HaProxyPusher(
     /// <summary>Waits until the delay has elapsed or there is a new push.</summary>
     private async Task WaitAsync(TimeSpan delay, CancellationToken cancellationToken)
     {
-        using var due = new CancellationTokenSource(delay, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(due.Token, cancellationToken);
+        using var due = new TimeoutScope(delay, clock, cancellationToken);
         try
         {
             do
             {
-                await _publications.Reader.ReadAsync(linked.Token);
+                await _publications.Reader.ReadAsync(due.Token);
             } while (!_schedule.Update(status.Latest, Now));
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

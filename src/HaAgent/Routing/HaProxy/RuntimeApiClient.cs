@@ -4,6 +4,7 @@ using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Net;
 
 namespace HaAgent.Routing.HaProxy;
@@ -85,11 +86,10 @@ internal sealed class RuntimeApiClient(HaProxySocket address, TimeProvider clock
     /// <returns>The lines of the response that are not empty.</returns>
     private async Task<string[]> SendAsync(IEnumerable<string> commands, CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(CallTimeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var timeout = new TimeoutScope(CallTimeout, clock, cancellationToken);
         try
         {
-            var response = await ExchangeAsync(string.Join(';', commands) + "\n", linked.Token);
+            var response = await ExchangeAsync(string.Join(';', commands) + "\n", timeout.Token);
             return response.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
