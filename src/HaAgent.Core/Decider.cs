@@ -198,6 +198,10 @@ public static class Decider
         throw new UnreachableException("No rule returned a decision, although the last rule always does.");
     }
 
+    /// <summary>Returns the rule that a method implements, so that other code need not know the rule's id.</summary>
+    internal static Rule GetRule(Func<NodeView, Decision?> method) =>
+        RuleSets.SelectMany(ruleSet => ruleSet.Rules).First(rule => rule.Method == method);
+
     private static bool MayContinueAfterFailure(RuleSet ruleSet, NodeView view) =>
         ruleSet.OnFailure switch
         {

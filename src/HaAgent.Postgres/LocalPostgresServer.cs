@@ -42,7 +42,7 @@ namespace HaAgent.Postgres;
 /// Disposing this object does not stop the server. The server keeps running, and the next agent process adopts it.
 /// </para>
 /// </remarks>
-public sealed class LocalPostgresServer : IPostgresServer
+public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 {
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
@@ -262,8 +262,8 @@ public sealed class LocalPostgresServer : IPostgresServer
         CancellationToken cancellationToken
     ) => Task.Run(() => _waiter.WaitForControlStateAsync(states, deadline, cancellationToken), CancellationToken.None);
 
-    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
-        Task.Run(() => _waiter.DescribeShutdownBlockerAsync(deadline), cancellationToken);
+    public Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.GetShutdownWaitAsync(deadline), cancellationToken);
 
     public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken) =>
         Task.Run(() => _waiter.TerminateHungWalSendersAsync(keepLast, cancellationToken), cancellationToken);
@@ -407,11 +407,10 @@ public sealed class LocalPostgresServer : IPostgresServer
     }
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
-        RunJobAsync(() =>
-            Latest.Sql is SqlReading.Answered { ReplayPaused: false, ReplayBlocker: not null, IsStreaming: false }
-                ? _replayConflicts.TerminateBlockersAsync(cancellationToken)
-                : _commands.ResumeReplayAsync(cancellationToken)
-        );
+        RunJobAsync(() => _commands.ResumeReplayAsync(cancellationToken));
+
+    public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) =>
+        RunJobAsync(() => _replayConflicts.TerminateBlockersAsync(cancellationToken));
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) =>
         Task.Run(_waiter.WakeStartupProcess, cancellationToken);

@@ -354,7 +354,7 @@ internal sealed class Given
         WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), cause, early) }));
 
     public Given WithJob(JobSpec spec, PermissionKind? permission = null) =>
-        With(view => view with { Job = new(1, spec, view.At, "", permission, false) });
+        With(view => view with { Job = new(1, spec, view.At, JobPhase.Other, permission, false) });
 
     public Given WithRestRequest(OperatorRequest request) =>
         With(view => view with { Requests = [new RequestView(1, request, view.At, false)] });

@@ -1,10 +1,7 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Reflection;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Election;
-using HaAgent.Core.State.Failsafe;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Repair;
@@ -16,361 +13,321 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>
-/// Values that a test writes into a <see cref="NodeState"/>. In production, the setters are private and only events can
-/// change the state, so this class uses reflection.
-/// </summary>
+/// <summary>Values that a test writes into a <see cref="NodeState"/> without replaying events.</summary>
 internal sealed class StateOverrides
 {
-    private static readonly ConcurrentDictionary<(Type Type, string Name), PropertyInfo> Properties = new();
-    private static readonly ConcurrentDictionary<Type, MethodInvoker> CloneMethods = new();
-
-    private readonly List<Action<NodeState>> _changes = [];
+    private readonly List<Func<NodeState, NodeState>> _changes = [];
 
     public WriteAuthority Authority
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.Authority), value);
+        set => Add(s => s with { Leadership = s.Leadership with { Authority = value } });
     }
     public ImmutableSortedDictionary<string, string>? FailsafeMembers
     {
-        set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.WrittenMembers), value);
+        set => Add(s => s with { Failsafe = s.Failsafe with { WrittenMembers = value } });
     }
     public FailsafePromise? Promise
     {
-        set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.Promise), value);
+        set => Add(s => s with { Failsafe = s.Failsafe with { Promise = value } });
     }
     public bool IsUnlisted
     {
-        set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.IsUnlisted), value);
+        set => Add(s => s with { Failsafe = s.Failsafe with { IsUnlisted = value } });
     }
     public LockOrigin Origin
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.Origin), value);
+        set => Add(s => s with { Leadership = s.Leadership with { Origin = value } });
     }
     public Instant? ReclaimUntil
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.ReclaimUntil), value);
+        set => Add(s => s with { Leadership = s.Leadership with { ReclaimUntil = value } });
     }
     public DcsRollback? Rollback
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.Rollback), value);
+        set => Add(s => s with { Dcs = s.Dcs with { Rollback = value } });
     }
     public NodeRecord Record
     {
-        set => Set(nameof(NodeState.Data), nameof(DataEvidence.Record), value);
+        set => Add(s => s with { Data = s.Data with { Record = value } });
     }
     public WalPosition? WalEndIfBehind
     {
-        set => Set(nameof(NodeState.Data), nameof(DataEvidence.WalEndIfBehind), value);
+        set => Add(s => s with { Data = s.Data with { WalEndIfBehind = value } });
     }
     public LastWalChange? LastWalChange
     {
-        set => Set(nameof(NodeState.LastWalChange), value);
+        set => Add(s => s with { LastWalChange = value });
     }
     public LeaseId LeaseId
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.LeaseId), value);
+        set => Add(s => s with { Leadership = s.Leadership with { LeaseId = value } });
     }
     public Timing? DcsTiming
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.DcsTiming), value);
+        set => Add(s => s with { Leadership = s.Leadership with { DcsTiming = value } });
     }
     public ShortTimingState ShortTiming
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.ShortTiming), value);
+        set => Add(s => s with { Dcs = s.Dcs with { ShortTiming = value } });
     }
     public Instant RenewAt
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.RenewAt), value);
+        set => Add(s => s with { Leadership = s.Leadership with { RenewAt = value } });
     }
     public bool IsRenewalUnconfirmed
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.IsRenewalUnconfirmed), value);
+        set => Add(s => s with { Leadership = s.Leadership with { IsRenewalUnconfirmed = value } });
     }
     public LocalRole LocalRole
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.Role), value);
+        set => Add(s => s with { Server = s.Server with { Role = value } });
     }
     public (int Pid, FileIdentity Directory) LastPostmaster
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.LastPostmaster), value);
+        set => Add(s => s with { Server = s.Server with { LastPostmaster = value } });
     }
     public bool IsDirectoryReplaced
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.IsDirectoryReplaced), value);
+        set => Add(s => s with { Server = s.Server with { IsDirectoryReplaced = value } });
     }
     public bool IsPromotionIssued
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.IsPromotionIssued), value);
+        set => Add(s => s with { Server = s.Server with { IsPromotionIssued = value } });
     }
     public bool MayBePromoting
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.MayBePromoting), value);
+        set => Add(s => s with { Server = s.Server with { MayBePromoting = value } });
     }
     public bool IsBeingFenced
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.IsBeingFenced), value);
+        set => Add(s => s with { Server = s.Server with { IsBeingFenced = value } });
     }
     public bool WasFencedDuringDcsOutage
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.WasFencedDuringDcsOutage), value);
+        set => Add(s => s with { Server = s.Server with { WasFencedDuringDcsOutage = value } });
     }
     public bool IsStopExpected
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.IsStopExpected), value);
+        set => Add(s => s with { Server = s.Server with { IsStopExpected = value } });
     }
     public Operation? Operation
     {
-        set => Set(nameof(NodeState.Operation), value);
+        set => Add(s => s with { Operation = value });
     }
     public ClusterState? LastWithLeader
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.LastWithLeader), value);
+        set => Add(s => s with { Dcs = s.Dcs with { LastWithLeader = value } });
     }
     public LeaderLoss? Loss
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.Loss), value);
+        set => Add(s => s with { Dcs = s.Dcs with { Loss = value } });
     }
     public Instant? RegisteredSince
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.RegisteredSince), value);
+        set => Add(s => s with { Dcs = s.Dcs with { RegisteredSince = value } });
     }
     public Instant? LeaderActiveAt
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.LeaderActiveAt), value);
+        set => Add(s => s with { Dcs = s.Dcs with { LeaderActiveAt = value } });
     }
     public ImmutableDictionary<NodeName, PeerReading> PeerReadings
     {
-        set => Set(nameof(NodeState.Peers), nameof(PeerPollState.Readings), value);
+        set => Add(s => s with { Peers = s.Peers with { Readings = value } });
     }
     public Instant? TlsFailedSince
     {
-        set => Set(nameof(NodeState.Peers), nameof(PeerPollState.TlsFailedSince), value);
+        set => Add(s => s with { Peers = s.Peers with { TlsFailedSince = value } });
     }
     public Instant? PollingSince
     {
-        set => Set(nameof(NodeState.Peers), nameof(PeerPollState.PollingSince), value);
+        set => Add(s => s with { Peers = s.Peers with { PollingSince = value } });
     }
     public RewindState Rewind
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.State), value);
+        set => Add(s => s with { Divergence = s.Divergence with { State = value } });
     }
     public CheckedLeader LastCheck
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.LastCheck), value);
+        set => Add(s => s with { Divergence = s.Divergence with { LastCheck = value } });
     }
     public (NodeName Leader, Timeline Number) CompatibleWith
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.CompatibleWith), value);
+        set => Add(s => s with { Divergence = s.Divergence with { CompatibleWith = value } });
     }
     public bool HasTimelineCollision
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.HasTimelineCollision), value);
+        set => Add(s => s with { Divergence = s.Divergence with { HasTimelineCollision = value } });
     }
     public Timeline LastPrimaryTimeline
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.LastPrimaryTimeline), value);
+        set => Add(s => s with { Divergence = s.Divergence with { LastPrimaryTimeline = value } });
     }
     public bool MayHaveUnreplicatedWal
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.MayHaveUnreplicatedWal), value);
+        set => Add(s => s with { Divergence = s.Divergence with { MayHaveUnreplicatedWal = value } });
     }
     public Instant? NotStreamingSince
     {
-        set => Set(nameof(NodeState.Divergence), nameof(DivergenceState.NotStreamingSince), value);
+        set => Add(s => s with { Divergence = s.Divergence with { NotStreamingSince = value } });
     }
     public StartFailure? LastStartFailure
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.LastStartFailure), value);
+        set => Add(s => s with { Server = s.Server with { LastStartFailure = value } });
     }
     public Instant? PrimaryStartedAt
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.PrimaryStartedAt), value);
+        set => Add(s => s with { Server = s.Server with { PrimaryStartedAt = value } });
     }
     public int EarlyCrashCount
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.EarlyCrashCount), value);
+        set => Add(s => s with { Server = s.Server with { EarlyCrashCount = value } });
     }
     public Instant? RepairFailedAt
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.RepairFailedAt), value);
+        set => Add(s => s with { Server = s.Server with { RepairFailedAt = value } });
     }
     public ReplicaCreationBackoff CreationBackoff
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.CreationBackoff), value);
+        set => Add(s => s with { Server = s.Server with { CreationBackoff = value } });
     }
     public bool HasResponded
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.HasResponded), value);
+        set => Add(s => s with { Server = s.Server with { HasResponded = value } });
     }
     public bool HasJoined
     {
-        set => Set(nameof(NodeState.Dcs), nameof(DcsState.HasJoined), value);
+        set => Add(s => s with { Dcs = s.Dcs with { HasJoined = value } });
     }
     public Timeline ReservedTimeline
     {
-        set => Set(nameof(NodeState.Promotion), nameof(PromotionState.ReservedTimeline), value);
+        set => Add(s => s with { Promotion = s.Promotion with { ReservedTimeline = value } });
     }
     public Instant? ReservationDeniedSince
     {
-        set => Set(nameof(NodeState.Promotion), nameof(PromotionState.DeniedSince), value);
+        set => Add(s => s with { Promotion = s.Promotion with { DeniedSince = value } });
     }
     public PromotionStep Promotion
     {
-        set => Set(nameof(NodeState.Promotion), nameof(PromotionState.Step), value);
+        set => Add(s => s with { Promotion = s.Promotion with { Step = value } });
     }
 
     public PromotionProgress PromotionProgress
     {
-        set => Set(nameof(NodeState.PromotionProgress), value);
+        set => Add(s => s with { PromotionProgress = value });
     }
     public bool HasAbandonedBootstrap
     {
-        set => Set(nameof(NodeState.HasAbandonedBootstrap), value);
+        set => Add(s => s with { HasAbandonedBootstrap = value });
     }
     public DcsVersion AttemptedRequestVersion
     {
-        set => Set(nameof(NodeState.AttemptedRequestVersion), value);
+        set => Add(s => s with { AttemptedRequestVersion = value });
     }
     public DcsVersion ConnectionsOpenedFor
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.ConnectionsOpenedFor), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { ConnectionsOpenedFor = value } });
     }
     public CallbackState? Callbacks
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.Callbacks), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { Callbacks = value } });
     }
     public ScheduledRestart? ScheduledRestart
     {
-        set => Set(nameof(NodeState.ScheduledRestart), value);
+        set => Add(s => s with { ScheduledRestart = value });
     }
     public Upstream? FormerRemotePrimary
     {
-        set => Set(nameof(NodeState.FormerRemotePrimary), value);
+        set => Add(s => s with { FormerRemotePrimary = value });
     }
     public bool WasPaused
     {
-        set => Set(nameof(NodeState.WasPaused), value);
+        set => Add(s => s with { WasPaused = value });
     }
     public CheckpointState PromoteCheckpoint
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.Checkpoint), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { Checkpoint = value } });
     }
     public WalProgressSample? WalProgress
     {
-        set => Set(nameof(NodeState.WalProgress), value);
+        set => Add(s => s with { WalProgress = value });
     }
     public Instant? SlotsCopyableSince
     {
-        set => Set(nameof(NodeState.SlotsCopyableSince), value);
+        set => Add(s => s with { SlotsCopyableSince = value });
     }
     public Instant? StopPlannedSince
     {
-        set => Set(nameof(NodeState.StopPlannedSince), value);
+        set => Add(s => s with { StopPlannedSince = value });
     }
     public bool IsShutdownRequested
     {
-        set => Set(nameof(NodeState.IsShutdownRequested), value);
+        set => Add(s => s with { IsShutdownRequested = value });
     }
     public VoluntaryFailover? LastVoluntaryFailover
     {
-        set => Set(nameof(NodeState.LastVoluntaryFailover), value);
+        set => Add(s => s with { LastVoluntaryFailover = value });
     }
 
     public bool IsNameTaken
     {
-        set => Set(nameof(NodeState.IsNameTaken), value);
+        set => Add(s => s with { IsNameTaken = value });
     }
     public Instant AbstainUntil
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.AbstainUntil), value);
+        set => Add(s => s with { Leadership = s.Leadership with { AbstainUntil = value } });
     }
     public Instant? StartingSince
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.RejectingSince), value);
+        set => Add(s => s with { Server = s.Server with { RejectingSince = value } });
     }
     public DcsRequest PendingDcsRequest
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.PendingDcsRequest), value);
+        set => Add(s => s with { Leadership = s.Leadership with { PendingDcsRequest = value } });
     }
     public ImmutableArray<string> SlotsToCopy
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.SlotsToCopy), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { SlotsToCopy = value } });
     }
     public ImmutableSortedDictionary<string, Instant> RetainedSlots
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.RetainedSlots), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { RetainedSlots = value } });
     }
     public ImmutableArray<PendingParameter> PendingRestart
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.PendingRestart), value);
+        set => Add(s => s with { Server = s.Server with { PendingRestart = value } });
     }
     public AppliedConfiguration? AppliedConfiguration
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.AppliedConfiguration), value);
+        set => Add(s => s with { Server = s.Server with { AppliedConfiguration = value } });
     }
     public long? AppliedReloadCount
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.AppliedReloadCount), value);
+        set => Add(s => s with { Server = s.Server with { AppliedReloadCount = value } });
     }
     public string? LastMemberJson
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.LastMemberJson), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { LastMemberJson = value } });
     }
     public Instant? MemberWrittenAt
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.MemberWrittenAt), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { MemberWrittenAt = value } });
     }
     public Instant? StatusWrittenAt
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.StatusWrittenAt), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { StatusWrittenAt = value } });
     }
     public Instant? SlotsChangedAt
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.SlotsChangedAt), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { SlotsChangedAt = value } });
     }
     public Instant? SessionRenewedAt
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.SessionRenewedAt), value);
+        set => Add(s => s with { Housekeeping = s.Housekeeping with { SessionRenewedAt = value } });
     }
 
-    public NodeState ApplyTo(NodeState state)
-    {
-        var changed = state with { };
-        _changes.ForEach(change => change(changed));
-        return changed;
-    }
+    public NodeState ApplyTo(NodeState state) => _changes.Aggregate(state, (current, change) => change(current));
 
-    private void Set(string field, object? value) => _changes.Add(state => SetProperty(state, field, value));
-
-    /// <summary>Sets a property on a copy of the nested record, because other states may share the original.</summary>
-    private void Set(string part, string field, object? value) =>
-        _changes.Add(state =>
-        {
-            var copy = CloneMethods
-                .GetOrAdd(GetProperty(typeof(NodeState), part).PropertyType, FindCloneMethod)
-                .Invoke(GetProperty(typeof(NodeState), part).GetValue(state))!;
-            SetProperty(copy, field, value);
-            SetProperty(state, part, copy);
-        });
-
-    /// <summary>Returns a copy of a record with one private property changed.</summary>
-    public static T CopyWith<T>(T record, string field, object? value)
-        where T : notnull
-    {
-        var copy = (T)CloneMethods.GetOrAdd(record.GetType(), FindCloneMethod).Invoke(record)!;
-        SetProperty(copy, field, value);
-        return copy;
-    }
-
-    private static void SetProperty(object record, string field, object? value) =>
-        GetProperty(record.GetType(), field).SetValue(record, value);
-
-    private static PropertyInfo GetProperty(Type type, string name) =>
-        Properties.GetOrAdd((type, name), key => key.Type.GetProperty(key.Name)!);
-
-    /// <summary>Finds the compiler-generated method behind a <c>with</c> expression.</summary>
-    private static MethodInvoker FindCloneMethod(Type type) => MethodInvoker.Create(type.GetMethod("<Clone>$")!);
+    private void Add(Func<NodeState, NodeState> change) => _changes.Add(change);
 }
 
 internal static class StateOverrideExtensions

@@ -14,7 +14,7 @@ namespace HaAgent.Core.Node;
 /// </remarks>
 public sealed record Bootstrap : Operation
 {
-    public BootstrapStep Step { get; private init; }
+    public BootstrapStep Step { get; internal init; }
 
     public override string Label => "bootstrap";
 

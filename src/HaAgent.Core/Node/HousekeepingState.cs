@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
@@ -13,72 +14,72 @@ public sealed record HousekeepingState
     /// <summary>
     /// What was last reported to the callback scripts, or null if this agent process has reported nothing.
     /// </summary>
-    public CallbackState? Callbacks { get; private init; }
+    public CallbackState? Callbacks { get; internal init; }
 
     /// <summary>
     /// The progress of the checkpoint after a promotion. Other members cannot run pg_rewind until that checkpoint
     /// completes.
     /// </summary>
-    public CheckpointState Checkpoint { get; private init; }
+    public CheckpointState Checkpoint { get; internal init; }
 
     /// <summary>
     /// The member slots that the leader keeps even while their members are absent, with the time at which each member
     /// was last seen.
     /// </summary>
-    public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; private init; } =
+    public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; internal init; } =
         ImmutableSortedDictionary<string, Instant>.Empty;
 
     /// <summary>
     /// The leader's logical slots that could be copied to this replica when the leader was last queried.
     /// </summary>
-    public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
+    public ImmutableArray<string> SlotsToCopy { get; internal init; } = [];
 
     /// <summary>
     /// The logical slots that the last attempt failed to create or copy. After a failure, all slots of that attempt are
     /// listed, so some of them might exist.
     /// </summary>
-    public ImmutableArray<string> FailedSlots { get; private init; } = [];
+    public ImmutableArray<string> FailedSlots { get; internal init; } = [];
 
     internal UnmanagedSlots UnmanagedSlots { get; private init; } = UnmanagedSlots.None;
 
     /// <summary>The result of the last check of the local copies of logical slots.</summary>
-    public SlotCopiesVerified VerifiedSlots { get; private init; } = new(0, []);
+    public SlotCopiesVerified VerifiedSlots { get; internal init; } = new(0, []);
 
     /// <summary>The name of a slot that retains more WAL than there is free disk space, or null.</summary>
-    public string? OversizedSlot { get; private init; }
+    public string? OversizedSlot { get; internal init; }
 
     /// <summary>A warning that too few members can be synchronous standbys, or null.</summary>
-    public string? StandbyShortfall { get; private init; }
+    public string? StandbyShortfall { get; internal init; }
 
     /// <summary>A warning about a recent delay that came close to the renewal margin, or null.</summary>
-    public string? MarginProblem { get; private init; }
+    public string? MarginProblem { get; internal init; }
 
     /// <summary>When the agent last tried to create, advance or drop replication slots.</summary>
-    public Instant? SlotsChangedAt { get; private init; }
+    public Instant? SlotsChangedAt { get; internal init; }
 
     /// <summary>The JSON that this node last wrote to its member key; null if the key must be written again.</summary>
-    public string? LastMemberJson { get; private init; }
+    public string? LastMemberJson { get; internal init; }
 
     /// <summary>When this node last tried to write its member key.</summary>
-    public Instant? MemberWrittenAt { get; private init; }
+    public Instant? MemberWrittenAt { get; internal init; }
 
     /// <summary>When this node last tried to write <c>/status</c>.</summary>
-    public Instant? StatusWrittenAt { get; private init; }
+    public Instant? StatusWrittenAt { get; internal init; }
 
     /// <summary>When this node last tried to renew the lease of its member key.</summary>
-    public Instant? SessionRenewedAt { get; private init; }
+    public Instant? SessionRenewedAt { get; internal init; }
 
     /// <summary>
     /// The version of the <c>/failover</c> key for which connections to the other members were opened ahead of an
     /// election.
     /// </summary>
-    public DcsVersion ConnectionsOpenedFor { get; private init; }
+    public DcsVersion ConnectionsOpenedFor { get; internal init; }
 
     /// <summary>
     /// Whether the leader's server has been down since this replica last woke its startup process. The replica may then
     /// be waiting for <c>wal_retrieve_retry_interval</c> to pass before it reconnects.
     /// </summary>
-    public bool WasLeaderDown { get; private init; }
+    public bool WasLeaderDown { get; internal init; }
 
     internal HousekeepingState WithLeaderDown() => this with { WasLeaderDown = true };
 
@@ -94,53 +95,39 @@ public sealed record HousekeepingState
                 WasLeaderDown || (LeaderCheckpointer is { } last && last.Leader == leader && last.Pid != pid),
         };
 
-    internal HousekeepingState WithRecoveryWoken() => this with { WasLeaderDown = false };
-
-    internal HousekeepingState WithCallbackState(CallbackState? state) => this with { Callbacks = state };
+    /// <summary>Returns the state after an event; null if the event is not about housekeeping.</summary>
+    /// <param name="dcsTiming">The current timing settings of the DCS client.</param>
+    internal HousekeepingState? Apply(NodeEvent nodeEvent, Timing? dcsTiming) =>
+        nodeEvent switch
+        {
+            MemberRecordWritten written => this with
+            {
+                LastMemberJson = written.IsWritten && written.DcsTiming == dcsTiming ? written.Json : null,
+                MemberWrittenAt = written.At,
+            },
+            SessionRenewalAttempted renewed => this with { SessionRenewedAt = renewed.At },
+            TimingMarginChecked check => this with { MarginProblem = check.Problem },
+            StatusWriteAttempted written => this with { StatusWrittenAt = written.At },
+            StandbysCounted counted => this with { StandbyShortfall = counted.Shortfall },
+            SlotChangeAttempted changed => this with { SlotsChangedAt = changed.At },
+            SlotsCompared compared => WithSlotsToCopy(compared.ToCopy),
+            SlotCreationFailed failed => this with { FailedSlots = failed.Names },
+            SlotCopiesVerified verified => this with { VerifiedSlots = verified },
+            SlotsMeasured measured => this with { OversizedSlot = measured.OversizedSlot },
+            SlotUseObserved use => this with { UnmanagedSlots = use.Slots },
+            SlotsRetained retained => this with { RetainedSlots = retained.Slots },
+            CheckpointStarted => WithCheckpoint(CheckpointState.Running),
+            CheckpointEnded when Checkpoint != CheckpointState.Running => this,
+            CheckpointEnded ended => WithCheckpoint(ended.Succeeded ? CheckpointState.NotNeeded : CheckpointState.Due),
+            RecoveryWoken => this with { WasLeaderDown = false },
+            ConnectionsOpened opened => this with { ConnectionsOpenedFor = opened.Request },
+            CallbackStateChanged reported => this with { Callbacks = reported.State },
+            _ => null,
+        };
 
     internal HousekeepingState WithCheckpoint(CheckpointState state) => this with { Checkpoint = state };
 
-    internal HousekeepingState WithRetainedSlots(ImmutableSortedDictionary<string, Instant> slots) =>
-        this with
-        {
-            RetainedSlots = slots,
-        };
-
-    internal HousekeepingState WithUnmanagedSlots(UnmanagedSlots slots) => this with { UnmanagedSlots = slots };
-
     internal HousekeepingState WithSlotsToCopy(ImmutableArray<string> toCopy) => this with { SlotsToCopy = toCopy };
-
-    internal HousekeepingState WithFailedSlots(ImmutableArray<string> slots) => this with { FailedSlots = slots };
-
-    internal HousekeepingState WithVerifiedSlots(SlotCopiesVerified slots) => this with { VerifiedSlots = slots };
-
-    internal HousekeepingState WithOversizedSlot(string? slotName) => this with { OversizedSlot = slotName };
-
-    internal HousekeepingState WithStandbyShortfall(string? shortfall) => this with { StandbyShortfall = shortfall };
-
-    internal HousekeepingState WithMarginProblem(string? problem) => this with { MarginProblem = problem };
-
-    internal HousekeepingState WithSlotsChanged(Instant at) => this with { SlotsChangedAt = at };
-
-    /// <summary>
-    /// Records a write of the member key. A null <paramref name="json"/> means that the content of the key is unknown.
-    /// </summary>
-    internal HousekeepingState WithMemberWritten(string? json, Instant at) =>
-        this with
-        {
-            LastMemberJson = json,
-            MemberWrittenAt = at,
-        };
-
-    internal HousekeepingState WithStatusWritten(Instant at) => this with { StatusWrittenAt = at };
-
-    internal HousekeepingState WithSessionRenewed(Instant at) => this with { SessionRenewedAt = at };
-
-    internal HousekeepingState WithConnectionsOpened(DcsVersion request) =>
-        this with
-        {
-            ConnectionsOpenedFor = request,
-        };
 
     /// <summary>
     /// Forces a rewrite of the member key, because the key may have an old value or be attached to an old lease.

@@ -37,7 +37,7 @@ public sealed partial record NodeState
     private NodeState? ApplyLoopEvent(NodeEvent nodeEvent) =>
         nodeEvent switch
         {
-            Observed observed => ApplyReadings(observed.View with { State = this }),
+            Observed observed => ApplyReadings(observed.View),
             ServerAdopted adopted => ApplyStartupReading(adopted.View with { State = this }, adopted.Deadline),
             LoopWoken woken => this with
             {
@@ -185,46 +185,5 @@ public sealed partial record NodeState
         };
 
     private NodeState? ApplyHousekeepingEvent(NodeEvent nodeEvent) =>
-        nodeEvent switch
-        {
-            MemberRecordWritten written => ApplyMemberKeyWrite(written),
-            SessionRenewalAttempted renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
-            TimingMarginChecked check => this with { Housekeeping = Housekeeping.WithMarginProblem(check.Problem) },
-            StatusWriteAttempted written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
-            StandbysCounted counted => this with
-            {
-                Housekeeping = Housekeeping.WithStandbyShortfall(counted.Shortfall),
-            },
-            SlotChangeAttempted changed => this with { Housekeeping = Housekeeping.WithSlotsChanged(changed.At) },
-            SlotsCompared compared => this with { Housekeeping = Housekeeping.WithSlotsToCopy(compared.ToCopy) },
-            SlotCreationFailed failed => this with { Housekeeping = Housekeeping.WithFailedSlots(failed.Names) },
-            SlotCopiesVerified verified => this with { Housekeeping = Housekeeping.WithVerifiedSlots(verified) },
-            SlotsMeasured measured => this with
-            {
-                Housekeeping = Housekeeping.WithOversizedSlot(measured.OversizedSlot),
-            },
-            SlotUseObserved use => this with { Housekeeping = Housekeeping.WithUnmanagedSlots(use.Slots) },
-            SlotsRetained retained => this with { Housekeeping = Housekeeping.WithRetainedSlots(retained.Slots) },
-            CheckpointStarted => this with { Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.Running) },
-            CheckpointEnded ended when Housekeeping.Checkpoint == CheckpointState.Running => this with
-            {
-                Housekeeping = Housekeeping.WithCheckpoint(
-                    ended.Succeeded ? CheckpointState.NotNeeded : CheckpointState.Due
-                ),
-            },
-            CheckpointEnded => this,
-            RecoveryWoken => this with { Housekeeping = Housekeeping.WithRecoveryWoken() },
-            ConnectionsOpened opened => this with { Housekeeping = Housekeeping.WithConnectionsOpened(opened.Request) },
-            CallbackStateChanged reported => this with
-            {
-                Housekeeping = Housekeeping.WithCallbackState(reported.State),
-            },
-            _ => null,
-        };
-
-    private NodeState ApplyMemberKeyWrite(MemberRecordWritten written)
-    {
-        var isCurrent = written.IsWritten && Leadership.DcsTiming == written.DcsTiming;
-        return this with { Housekeeping = Housekeeping.WithMemberWritten(isCurrent ? written.Json : null, written.At) };
-    }
+        Housekeeping.Apply(nodeEvent, Leadership.DcsTiming) is { } next ? this with { Housekeeping = next } : null;
 }

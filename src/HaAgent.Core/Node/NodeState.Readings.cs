@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Promotion;
@@ -16,38 +17,47 @@ namespace HaAgent.Core.Node;
 /// </summary>
 public sealed partial record NodeState
 {
-    /// <summary>
-    /// Returns the state after all readings. The state in <paramref name="view"/> must be this instance.
-    /// </summary>
-    private NodeState ApplyReadings(NodeView view)
+    /// <summary>The steps in their order. Each gets the state, and a view with it, after all earlier steps.</summary>
+    private static readonly ImmutableArray<Func<NodeState, NodeView, NodeState>> ReadingSteps =
+    [
+        // This step compares the state with the nofailover tag, which was derived from the unchanged state.
+        (state, view) => state.TrackCopyableSlots(view),
+        // The local server.
+        (state, view) => state.ApplyDirectoryReading(view),
+        (state, view) => state.ApplyServerReading(view),
+        (state, view) => state.TrackTimeline(view),
+        (state, view) => state.TrackStreamingFailure(view),
+        (state, view) => state.TrackWalSenders(view),
+        (state, view) => state.TrackStandbyProgress(view),
+        (state, view) => state.TrackLeaderOutage(view),
+        (state, view) => state.TrackWalProgress(view),
+        (state, view) => state.TrackWriteHealth(view),
+        // The settings.
+        (state, view) => state.TrackPause(view),
+        (state, view) => state.TrackRemotePrimary(view),
+        // The DCS. A rollback must be known before anything is concluded from the snapshot.
+        (state, view) => state.TrackDcsChanges(view),
+        (state, view) => state.TrackDcsRollback(view),
+        (state, view) => state.TrackLockOrigin(view),
+        (state, view) => state.DiscardObsoleteEvidence(view),
+        (state, view) => state.TrackDataRollback(view),
+        (state, view) => state.ApplyDcsSnapshot(view),
+        (state, view) => state.TrackAbandonedInitializeKey(view.Cluster),
+        (state, view) => state.TrackMembership(view),
+        // The conclusions from all of the above.
+        (state, view) => state.TrackPlannedStop(view),
+        (state, view) => state.RevokeLostAuthority(view),
+        (state, view) => state.TrackPromotion(view),
+    ];
+
+    private NodeState ApplyReadings(NodeView view) =>
+        ReadingSteps.Aggregate(this, (state, step) => step(state, view with { State = state }));
+
+    private NodeState TrackMembership(NodeView view)
     {
-        var state = ApplyDirectoryReading(view)
-            .ApplyServerReading(view)
-            .TrackTimeline(view)
-            .TrackStreamingFailure(view)
-            .TrackStandbyProgress(view)
-            .TrackLeaderOutage(view)
-            .TrackWalProgress(view);
-        state = state.TrackWriteHealth(view);
-        state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
-        state = state.TrackDcsChanges(view);
-        state = state.TrackDcsRollback(view with { State = state });
-        state = state.TrackLockOrigin(view with { State = state });
-        state = state.DiscardObsoleteEvidence(view);
-        state = state.TrackDataRollback(view with { State = state });
-        state = state.ApplyDcsSnapshot(view with { State = state }).TrackAbandonedInitializeKey(view.Cluster);
-        state = state with
-        {
-            Dcs = state.Dcs.WithObservation(
-                isRegistered: view.Cluster?.FindMember(view.Self) is not null,
-                Dcs.ShortTiming.Update(view.Cluster, view.Settings, view.Self, view.At),
-                view.At
-            ),
-        };
-        state = state.TrackCopyableSlots(view);
-        state = state.TrackPlannedStop(view with { State = state });
-        state = state.RevokeLostAuthority(view with { State = state });
-        return state.TrackPromotion(view with { State = state });
+        var isRegistered = view.Cluster?.FindMember(view.Self) is not null;
+        var shortTiming = Dcs.ShortTiming.Update(view.Cluster, view.Settings, view.Self, view.At);
+        return this with { Dcs = Dcs.WithObservation(isRegistered, shortTiming, view.At) };
     }
 
     private NodeState TrackDcsChanges(NodeView view) =>
@@ -340,6 +350,14 @@ public sealed partial record NodeState
 
     private bool HasReplayMadeNoProgress(SqlReading.Answered sql) =>
         sql.Replayed == Divergence.LastReplayedLsn && sql.Replayed < sql.LatestEnd;
+
+    private NodeState TrackWalSenders(NodeView view)
+    {
+        // When synchronous mode is turned on, each standby gets the full time to confirm WAL.
+        var isSyncModeNew = view.Settings.Sync.IsOn && Replication.StandbyNames is null;
+        var senders = view.IsRunning() && !isSyncModeNew ? WalSenders : WalSenderProgress.None;
+        return this with { WalSenders = view.Sql() is { } sql ? senders.WithProbe(sql) : senders };
+    }
 
     /// <summary>Tracks how much WAL each standby has confirmed.</summary>
     private NodeState TrackStandbyProgress(NodeView view) =>

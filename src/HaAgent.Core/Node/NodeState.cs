@@ -20,98 +20,99 @@ namespace HaAgent.Core.Node;
 /// </summary>
 public sealed partial record NodeState
 {
-    public DcsState Dcs { get; private init; } = new();
-    public ServerState Server { get; private init; } = new();
-    public WriteHealth WriteHealth { get; private init; } = new();
+    public DcsState Dcs { get; internal init; } = new();
+    public ServerState Server { get; internal init; } = new();
+    public WriteHealth WriteHealth { get; internal init; } = new();
 
     /// <summary>The last voluntary failover that the DCS records; null if it records none.</summary>
-    public VoluntaryFailover? LastVoluntaryFailover { get; private init; }
+    public VoluntaryFailover? LastVoluntaryFailover { get; internal init; }
 
-    public DivergenceState Divergence { get; private init; } = new();
+    public DivergenceState Divergence { get; internal init; } = new();
 
     /// <summary>The evidence for detecting a data directory that was restored to an older state.</summary>
-    public DataEvidence Data { get; private init; } = new();
+    public DataEvidence Data { get; internal init; } = new();
 
-    public LeadershipState Leadership { get; private init; } = new();
-    public FailsafeState Failsafe { get; private init; } = new();
-    public PromotionState Promotion { get; private init; } = new();
+    public LeadershipState Leadership { get; internal init; } = new();
+    public FailsafeState Failsafe { get; internal init; } = new();
+    public PromotionState Promotion { get; internal init; } = new();
 
-    public PromotionProgress PromotionProgress { get; private init; } = PromotionProgress.None;
+    public PromotionProgress PromotionProgress { get; internal init; } = PromotionProgress.None;
 
     /// <summary>
     /// Tracks whether WAL is arriving. Null unless the local server is a replica that has reported its position.
     /// </summary>
-    public WalProgressSample? WalProgress { get; private init; }
+    public WalProgressSample? WalProgress { get; internal init; }
 
     /// <summary>
     /// The replica's WAL position, and when that position was first seen. Null unless the local server is a replica
     /// that has responded to a probe.
     /// </summary>
-    public LastWalChange? LastWalChange { get; private init; }
+    public LastWalChange? LastWalChange { get; internal init; }
 
     /// <summary>
     /// Tracks how long replication has made no progress. Null unless the local server is a replica that should be
     /// streaming and is behind the leader.
     /// </summary>
-    public ReplicationStall? ReplicationStall { get; private init; }
+    public ReplicationStall? ReplicationStall { get; internal init; }
 
-    public PeerPollState Peers { get; private init; } = new();
-    public StandbyProgress Replication { get; private init; } = StandbyProgress.None;
-    public HousekeepingState Housekeeping { get; private init; } = new();
+    public PeerPollState Peers { get; internal init; } = new();
+    public StandbyProgress Replication { get; internal init; } = StandbyProgress.None;
+    public WalSenderProgress WalSenders { get; internal init; } = WalSenderProgress.None;
+    public HousekeepingState Housekeeping { get; internal init; } = new();
 
     /// <summary>The multi-step operation in progress, or null.</summary>
-    public Operation? Operation { get; private init; }
+    public Operation? Operation { get; internal init; }
 
     /// <summary>The last operation that finished with a result.</summary>
-    public Operation? LastOperation { get; private init; }
+    public Operation? LastOperation { get; internal init; }
 
     /// <summary>
     /// The version of the <c>/failover</c> key for which a switchover was last attempted. The same request is not
     /// attempted twice.
     /// </summary>
-    public DcsVersion AttemptedRequestVersion { get; private init; }
+    public DcsVersion AttemptedRequestVersion { get; internal init; }
 
     /// <summary>The candidates of a switchover request whose replay was behind while another one was ready.</summary>
-    public (DcsVersion Request, ImmutableArray<NodeName> Names)? PassedOver { get; private init; }
+    public (DcsVersion Request, ImmutableArray<NodeName> Names)? PassedOver { get; internal init; }
 
     /// <summary>
     /// Whether this agent has removed a data directory that it failed to create. If the failed creation was a
     /// bootstrap, the <c>/initialize</c> key that this node wrote is obsolete and must be deleted.
     /// </summary>
-    public bool HasAbandonedBootstrap { get; private init; }
+    public bool HasAbandonedBootstrap { get; internal init; }
 
     /// <summary>
     /// The version of the initialize key of the abandoned bootstrap, or <see cref="DcsVersion.Absent"/> if the key has
     /// not been read yet.
     /// </summary>
-    public DcsVersion AbandonedInitializeVersion { get; private init; }
+    public DcsVersion AbandonedInitializeVersion { get; internal init; }
 
     /// <summary>The scheduled restart, or null.</summary>
-    public ScheduledRestart? ScheduledRestart { get; private init; }
+    public ScheduledRestart? ScheduledRestart { get; internal init; }
 
     /// <summary>Whether the cluster was paused at the last reading.</summary>
-    public bool WasPaused { get; private init; }
+    public bool WasPaused { get; internal init; }
 
     /// <summary>
     /// The server outside this cluster that a standby cluster follows; null if this is not a standby cluster.
     /// </summary>
-    public Upstream? RemotePrimary { get; private init; }
+    public Upstream? RemotePrimary { get; internal init; }
 
     /// <summary>
     /// The former remote primary, if this cluster has just stopped being a standby cluster. That server may have
     /// commits that have not arrived yet. Null if there is nothing left to receive.
     /// </summary>
-    public Upstream? FormerRemotePrimary { get; private init; }
+    public Upstream? FormerRemotePrimary { get; internal init; }
 
     /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
-    public bool IsShutdownRequested { get; private init; }
+    public bool IsShutdownRequested { get; internal init; }
 
     /// <summary>Since when a stop of the running server has been planned; null if no stop is planned.</summary>
-    public Instant? StopPlannedSince { get; private init; }
+    public Instant? StopPlannedSince { get; internal init; }
 
     /// <summary>Since when this replica has been able to copy a missing logical slot; null if it cannot.</summary>
-    public Instant? SlotsCopyableSince { get; private init; }
+    public Instant? SlotsCopyableSince { get; internal init; }
 
     /// <summary>Whether another running agent uses this node's name.</summary>
-    public bool IsNameTaken { get; private init; }
+    public bool IsNameTaken { get; internal init; }
 }

@@ -98,7 +98,7 @@ public sealed record JobView(
     long Id,
     JobSpec Spec,
     Instant StartedAt,
-    string Phase,
+    JobPhase Phase,
     PermissionKind? PendingPermission,
     bool IsCancelRequested
 )

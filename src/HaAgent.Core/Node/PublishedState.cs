@@ -33,7 +33,7 @@ public static class PublishedState
                     return PostgresState.Starting;
                 case JobSpec.Bootstrap or JobSpec.BaseBackup or JobSpec.StartPrimary or JobSpec.StartReplica:
                     return view.Sql() is null ? PostgresState.Starting : PostgresState.Running;
-                case JobSpec.StopForHandover { } when job.Phase == "stopping":
+                case JobSpec.StopForHandover { } when job.Phase == JobPhase.Stopping:
                 case JobSpec.Stop or JobSpec.CopySlots:
                     return PostgresState.Stopping;
             }

@@ -19,33 +19,33 @@ namespace HaAgent.Core.Node;
 /// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
 public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operation
 {
-    public SwitchoverStep Step { get; private init; }
+    public SwitchoverStep Step { get; internal init; }
 
     /// <summary>Whether this is a manual failover, whose candidate need not be a synchronous standby.</summary>
-    public bool IsFailover { get; internal init; }
+    public bool IsFailover { get; init; }
 
     /// <summary>
     /// When the server's clean shutdown completed; null while the server is stopping or if the shutdown failed.
     /// </summary>
-    public Instant? ShutDownAt { get; private init; }
+    public Instant? ShutDownAt { get; internal init; }
 
     /// <summary>
     /// The LSN that a candidate must have reached to have every commit: the shutdown checkpoint, or the WAL switch
     /// record just before it. Unknown until the server has shut down.
     /// </summary>
-    public Lsn FinalPosition { get; private init; }
+    public Lsn FinalPosition { get; internal init; }
 
     /// <summary>
     /// The end of the shutdown checkpoint record, or unknown if it could not be read. No server on the same timeline
     /// can be beyond this LSN.
     /// </summary>
-    public Lsn ShutdownCheckpointEnd { get; private init; }
+    public Lsn ShutdownCheckpointEnd { get; internal init; }
 
     /// <summary>The timeline on which the server shut down.</summary>
-    public Timeline Timeline { get; private init; }
+    public Timeline Timeline { get; internal init; }
 
     /// <summary>The members that were streaming from the server when it stopped.</summary>
-    public ImmutableArray<NodeName> StreamingMembers { get; private init; } = [];
+    public ImmutableArray<NodeName> StreamingMembers { get; internal init; } = [];
 
     /// <summary>Patroni's label for this operation.</summary>
     public override string Label => "switchover: demote";

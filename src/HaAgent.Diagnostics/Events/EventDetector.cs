@@ -11,6 +11,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Diagnostics.Events;
 
@@ -38,12 +39,12 @@ internal sealed class EventDetector
     /// <summary>Why the last handover was aborted or has failed; null if that is unknown.</summary>
     private string? _handoverAbortDetail;
 
-    public EventDetector(IEventSink sink, string scope)
+    public EventDetector(IEventSink sink, string scope, ILogger logger)
     {
         _sink = sink;
         _writer = new LocalEventWriter(sink);
         _stops = new ServerStopTracker(sink, _writer);
-        _shared = new SharedEventDetector(sink, scope, _stops);
+        _shared = new SharedEventDetector(sink, scope, new LeaderChangeTracker(_stops, logger));
         _dcsProblems = new ProblemReporter(sink, _writer, _ => "the DCS is reachable again");
         _memberProblems = new ProblemReporter(sink, _writer, problem => $"resolved: {problem}");
     }
@@ -128,11 +129,10 @@ internal sealed class EventDetector
     /// <remarks>The leader replaces that standby too quickly for <see cref="ProblemReporter"/> to record it.</remarks>
     private void ReportStalledSyncStandbys(NodeView view)
     {
-        var progress = view.State.Replication;
-        var stalled = progress.ParsedNames.Names.Where(progress.HasStalled).ToList();
+        var stalled = view.State.Replication.ParsedNames.Names.Where(view.State.WalSenders.HasStalled).ToList();
         foreach (var name in stalled.Except(_stalledSyncStandbys))
         {
-            var seconds = StandbyProgress.StallTimeout.TotalSeconds;
+            var seconds = WalSenderProgress.StallTimeout.TotalSeconds;
             var message =
                 $"the synchronous standby {name} has confirmed no WAL for {seconds} s, which can block commits";
             _writer.Write(view, EventKinds.Problem, message, EventInitiator.Agent, isWarning: true);

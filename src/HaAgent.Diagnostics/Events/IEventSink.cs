@@ -8,6 +8,9 @@ namespace HaAgent.Diagnostics.Events;
 /// <summary>Receives the events that the HA loop detects. Calls come from the loop thread and must not block.</summary>
 public interface IEventSink
 {
+    /// <summary>The phases of the last leader change that promoted this member; empty if there was none.</summary>
+    ImmutableArray<EventPhase> LastPromotion { get; }
+
     /// <summary>Records an event of this member.</summary>
     void Record(ClusterEvent entry);
 

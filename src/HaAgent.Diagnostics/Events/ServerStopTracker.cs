@@ -35,7 +35,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
     /// <summary>Whether the server has stopped by itself, and it is not known yet whether it has crashed.</summary>
     private bool _isCauseOpen;
 
-    private string _jobRuleId = "";
+    private EventInitiator _jobRule = EventInitiator.Agent;
     private RequestOrigin? _restartOrigin;
 
     /// <inheritdoc cref="MemberNotes.Stop"/>
@@ -91,7 +91,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
                 _stop = null; // A new replica is not a restart.
                 break;
             case Decision.StartJob:
-                _jobRuleId = result.RuleId;
+                _jobRule = rule;
                 break;
             case Decision.Fence fence:
                 var cause = DescribeFence(view, fence.Reason);
@@ -145,7 +145,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         _poolersPausedAt = view.Job switch
         {
             null => null,
-            { Phase: JobSpec.PausingPoolersPhase } => _poolersPausedAt ?? view.At,
+            { Phase: JobPhase.PausingPoolers } => _poolersPausedAt ?? view.At,
             _ => _poolersPausedAt,
         };
         _restartOrigin = view.State.Operation is Restart ? _restartOrigin : null;
@@ -165,8 +165,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         var gap = isPrimary ? view.At - stop.StoppedAt : null;
         var restart = writer.Create(view, EventKinds.Restart, message) with
         {
-            Initiator =
-                isSamePostmaster || _jobRuleId == "" ? EventInitiator.Agent : EventInitiator.ForRule(_jobRuleId),
+            Initiator = isSamePostmaster ? EventInitiator.Agent : _jobRule,
             GapMs = (long?)gap?.TotalMilliseconds,
             // The agent notices a failure, and the end of a recovery that it did not start, with some delay.
             GapEstimated = gap is not null && stop.IsFailure ? true : null,
@@ -197,10 +196,10 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         var isDown = !view.IsRunning() || view.IsStartingUp() || view.IsKilled();
         if (
             view.Job is { Spec.StopsServer: true } job
-            && (isDown || job is { Phase: "stopping" } or { Spec: JobSpec.Stop })
+            && (isDown || job is { Phase: JobPhase.Stopping } or { Spec: JobSpec.Stop })
         )
         {
-            return new(DescribeJob(view.Self, job.Spec), EventInitiator.ForRule(_jobRuleId), IsFailure: false, view.At)
+            return new(DescribeJob(view.Self, job.Spec), _jobRule, IsFailure: false, view.At)
             {
                 NotBefore = _poolersPausedAt,
             };
@@ -298,7 +297,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             JobSpec.StopForHandover { IsManualFailover: true } => "an operator requested a failover",
             JobSpec.StopForHandover => "an operator requested a switchover",
             JobSpec.StopForRestart => $"an operator requested a restart of {self}",
-            JobSpec.Stop { Description: "shutdown" } => $"the agent on {self} was stopped",
+            JobSpec.Stop { Purpose: JobPurpose.AgentExit } => $"the agent on {self} was stopped",
             _ => $"the agent on {self} stopped PostgreSQL ({job.Label})",
         };
 

@@ -1,6 +1,7 @@
 using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Diagnostics.Events;
@@ -21,6 +22,15 @@ public sealed record Takeover(NodeName Leader, Member? Previous, Instant At)
 
     /// <summary>The operator's request in <c>/failover</c> that led to the change; null if there was none.</summary>
     public FailoverRequest? Request { get; init; }
+
+    /// <summary>Finds out who made the <see cref="Request"/>.</summary>
+    public RequestSearch? RequestSearch { get; init; }
+
+    /// <summary>The rule by which this member took over without a request; otherwise null.</summary>
+    public EventInitiator? Rule { get; init; }
+
+    /// <summary>What this member knew when it won the election; null if it did not win one.</summary>
+    public string? Election { get; init; }
 
     /// <summary>How long after its last renewal a lease expires.</summary>
     public TimeSpan LeaseExpiry { get; init; }

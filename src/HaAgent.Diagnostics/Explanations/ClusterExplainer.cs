@@ -41,7 +41,7 @@ public static class ClusterExplainer
     {
         ArgumentNullException.ThrowIfNull(survey);
         return from forecast in ElectionForecast.AfterLeaderLoss(survey)
-            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(ConditionText.IsNoFailoverTag)
+            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(fault => fault.Kind == ConditionKind.NoFailoverTag)
             select (forecast.Name, forecast.Faults[0]);
     }
 

@@ -99,5 +99,26 @@ public enum MemberVerdict
 /// <param name="Limit">What the rule requires, such as <c>at most 1048576 bytes (maximum_lag_on_failover)</c>.</param>
 public sealed record FailedCondition(string Rule, string Condition, string Actual, string Limit)
 {
+    /// <summary>Identifies the conditions that a forecast treats specially.</summary>
+    public ConditionKind Kind { get; init; }
+
     public override string ToString() => $"{Condition}: {Actual}; required: {Limit} [{Rule}]";
+}
+
+/// <summary>The kinds of <see cref="FailedCondition"/>.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<ConditionKind>))]
+public enum ConditionKind
+{
+    [JsonStringEnumMemberName("other")]
+    Other,
+
+    [JsonStringEnumMemberName("nofailover")]
+    NoFailoverTag,
+
+    [JsonStringEnumMemberName("dcs")]
+    DcsUnavailable,
+
+    /// <summary>The member's data may be outdated, which does not prevent a manual failover.</summary>
+    [JsonStringEnumMemberName("outdated_data")]
+    OutdatedData,
 }

@@ -27,10 +27,9 @@ internal static class ClusterFindings
         {
             { Error: { } error } => $"{report.Name} does not respond: {error.TrimEnd('.')}.",
             { Knowledge.IsLoopStalled: true } => $"The agent of {report.Name} responds, but its HA loop has stopped.",
-            { Knowledge: { } knowledge } when knowledge.FailedConditions.Contains(ConditionText.DcsUnavailable) =>
-                report.Problem is null
-                    ? $"{report.Name} cannot reach the DCS."
-                    : $"{report.Name} cannot reach the DCS. It reports: {report.Problem}.",
+            { Knowledge.FailedConditions: [{ Kind: ConditionKind.DcsUnavailable }] } => report.Problem is null
+                ? $"{report.Name} cannot reach the DCS."
+                : $"{report.Name} cannot reach the DCS. It reports: {report.Problem}.",
             { Problem: { } problem } => $"{report.Name}: {problem}.",
             { State: "unknown" } => $"PostgreSQL on {report.Name} does not respond to its agent.",
             { State: not "running", Reason: { } reason } =>

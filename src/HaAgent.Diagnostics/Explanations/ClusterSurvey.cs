@@ -39,7 +39,7 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
 
     /// <summary>Returns whether the leader reports the standby as stalled, and the standby is still behind.</summary>
     public bool HasStalled(NodeName standby) =>
-        GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys?.Contains(standby.Value) == true
+        GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys.Contains(standby.Value) == true
         && GetPosition(standby) < LeaderPosition;
 
     /// <summary>The names of the leader and of all members with a key, the leader first.</summary>

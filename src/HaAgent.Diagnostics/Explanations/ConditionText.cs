@@ -1,9 +1,13 @@
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.Rules.Server;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Values;
 using static System.FormattableString;
+using static HaAgent.Core.Decider;
 
 namespace HaAgent.Diagnostics.Explanations;
 
@@ -12,17 +16,43 @@ namespace HaAgent.Diagnostics.Explanations;
 internal static class ConditionText
 {
     /// <summary>The rule by which the leader checks the candidates of a switchover or manual failover.</summary>
-    private const string TakeoverRule = "P70";
+    private static readonly Rule TakeoverRule = GetRule(SwitchoverRules.ClearIfNoCandidate);
 
-    public static readonly FailedCondition NoResponse = new("R70", "REST API", "no response", "a response");
-    public static readonly FailedCondition NotInRecovery = new("R80", "role", "primary", "a standby");
-    public static readonly FailedCondition DcsUnavailable = new("R25", "DCS", "unreachable", "reachable");
-    public static readonly FailedCondition GuardUnavailable = new("G06", "lease guard", "not running", "running");
+    public static readonly FailedCondition NoResponse = new(
+        GetRule(ElectionRules.CollectPeerPositions).Id,
+        "REST API",
+        "no response",
+        "a response"
+    );
+    public static readonly FailedCondition NotInRecovery = new(
+        GetRule(ElectionRules.YieldToBetterCandidate).Id,
+        "role",
+        "primary",
+        "a standby"
+    );
+    public static readonly FailedCondition DcsUnavailable = new(
+        GetRule(ReplicaRules.WaitForDcs).Id,
+        "DCS",
+        "unreachable",
+        "reachable"
+    )
+    {
+        Kind = ConditionKind.DcsUnavailable,
+    };
+    public static readonly FailedCondition GuardUnavailable = new(
+        GetRule(PreconditionRules.WaitForGuard).Id,
+        "lease guard",
+        "not running",
+        "running"
+    );
 
     public static FailedCondition NoPosition(MemberReport report) =>
-        new("R50", "WAL position", $"not reported (state: {report.State})", "a running standby");
-
-    public static bool IsNoFailoverTag(FailedCondition failed) => ToParts(failed) == NoFailoverTag;
+        new(
+            GetRule(ElectionRules.WaitIfIneligible).Id,
+            "WAL position",
+            $"not reported (state: {report.State})",
+            "a running standby"
+        );
 
     public static string FormatBytes(long bytes) =>
         bytes switch
@@ -33,13 +63,13 @@ internal static class ConditionText
         };
 
     /// <summary>Describes the reason for which an election rule waits.</summary>
-    public static FailedCondition Describe(NodeView view, string rule, Reason reason)
+    public static FailedCondition Describe(NodeView view, Rule rule, Reason reason)
     {
         var (condition, actual, limit) = DescribeEligibility(view, reason)
             ?? DescribeData(reason)
             ?? DescribeRanking(view, reason)
             ?? ("election", ReasonText.Render(view.Self, reason, view.At, isPaused: false), "no reason to wait");
-        return new FailedCondition(rule, condition, actual, limit);
+        return new FailedCondition(rule.Id, condition, actual, limit) { Kind = GetKind(rule, reason) };
     }
 
     /// <summary>Describes why the leader would not hand over to a member.</summary>
@@ -57,7 +87,7 @@ internal static class ConditionText
             TakeoverObstacle.OldTimeline => DescribeTimeline(timeline, Candidates.GetRequiredTimeline(view)),
             _ => DescribeLag(view, position, view.Cluster?.Status.Optime ?? default),
         };
-        return new FailedCondition(TakeoverRule, condition, actual, limit);
+        return new FailedCondition(TakeoverRule.Id, condition, actual, limit);
     }
 
     /// <summary>Describes a member to which the leader would not switch over, because it is asynchronous.</summary>
@@ -67,13 +97,23 @@ internal static class ConditionText
     /// <summary>Describes a member that neither streams from the leader nor is on its timeline.</summary>
     public static FailedCondition DescribeOtherTimeline(NodeView view, Timeline timeline) =>
         new(
-            TakeoverRule,
+            TakeoverRule.Id,
             "replication",
             timeline.IsKnown
                 ? $"not streaming from the leader, and on timeline {timeline}"
                 : "not streaming from the leader, and on an unknown timeline",
             $"streaming from the leader, or on its timeline {view.Timeline()}"
         );
+
+    private static ConditionKind GetKind(Rule rule, Reason reason)
+    {
+        if (rule.Method == ElectionRules.WaitIfDataIsOutdated || rule.Method == ElectionRules.WaitIfPreviousPrimaryRuns)
+        {
+            return ConditionKind.OutdatedData;
+        }
+
+        return reason.Id == ReasonId.NoFailoverTag ? ConditionKind.NoFailoverTag : ConditionKind.Other;
+    }
 
     private static (string, string, string) NoFailoverTag =>
         ("nofailover tag", "true", "false, and a failover_priority above 0");

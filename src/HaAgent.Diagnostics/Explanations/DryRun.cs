@@ -136,7 +136,7 @@ public sealed class DryRun
             $"The {Action} would succeed: {outcome}. {loss}{caveat}",
             [.. names.Select(name => name.Value)],
             [.. _checks],
-            [.. DryRunSteps.List(_survey, Action, names)]
+            [.. DryRunSteps.List(_survey, _request is OperatorRequest.Switchover, names)]
         );
     }
 

@@ -6,9 +6,8 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <summary>Lists the steps of a switchover or a manual failover for the operator.</summary>
 internal static class DryRunSteps
 {
-    /// <param name="action"><c>switchover</c> or <c>failover</c>.</param>
     /// <param name="successors">The new leader, or the alternatives.</param>
-    public static IEnumerable<string> List(ClusterSurvey survey, string action, ImmutableArray<NodeName> successors)
+    public static IEnumerable<string> List(ClusterSurvey survey, bool isSwitchover, ImmutableArray<NodeName> successors)
     {
         var leader = survey.Cluster.LeaderName;
         var successor = string.Join(" or ", successors);
@@ -17,11 +16,11 @@ internal static class DryRunSteps
         var leaderRouting = stopsPrimary ? GetRouting(leader) : null;
 
         // A failover never waits for a pooler.
-        var pausesPoolers = action == "switchover" && leaderRouting is { PausesPoolers: true };
-        yield return $"The {action} request is written to the DCS.";
+        var pausesPoolers = isSwitchover && leaderRouting is { PausesPoolers: true };
+        yield return $"The {(isSwitchover ? "switchover" : "failover")} request is written to the DCS.";
         if (stopsPrimary)
         {
-            yield return action == "switchover"
+            yield return isSwitchover
                 ? $"While it still accepts writes, {leader} runs a checkpoint and waits until {successor} has replayed it."
                 : $"{leader} runs a checkpoint while it still accepts writes.";
             if (pausesPoolers)

@@ -74,22 +74,18 @@ internal static class ElectionForecast
         return view with { State = view.State.Apply(new Observed(view)) };
     }
 
-    /// <summary>Returns every reason for which one of the given election rules would wait.</summary>
-    public static IEnumerable<(string Rule, Reason Reason)> FindReasons(NodeView view, string[] ruleIds) =>
-        FindReasons(view, ElectionRules.All.Where(rule => ruleIds.Contains(rule.Id)));
-
     /// <summary>
     /// Evaluates the rules as the HA loop does, but continues after a rule that waits. The result is empty if and only
     /// if the first decision is not to wait.
     /// </summary>
-    private static IEnumerable<(string Rule, Reason Reason)> FindReasons(NodeView view, IEnumerable<Rule> rules) =>
+    public static IEnumerable<(Rule Rule, Reason Reason)> FindReasons(NodeView view, IEnumerable<Rule> rules) =>
         rules
             .Select(rule => (Rule: rule, Decision: rule.Decide(view)))
             .TakeWhile(step => step.Decision is not Decision.AcquireLock)
             .Where(step => step.Decision is not null)
             .SelectMany(
                 step => step.Rule.FindAllReasons?.Invoke(view) ?? [step.Decision!.Reason], // The filter excludes null.
-                (step, reason) => (Rule: step.Rule.Id, Reason: reason)
+                (step, reason) => (step.Rule, Reason: reason)
             )
             .DistinctBy(found => found.Reason.Id);
 
@@ -163,7 +159,7 @@ internal static class ElectionForecast
         var conditions = report.Knowledge?.FailedConditions ?? [];
         return
             cluster.Failover is { IsSwitchover: false, IsScheduled: false } request && request.Candidate == report.Name
-            ? conditions.RemoveAll(LocalKnowledge.IsOverriddenByFailover)
+            ? conditions.RemoveAll(condition => condition.Kind == ConditionKind.OutdatedData)
             : conditions;
     }
 

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using HaAgent.Core;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Server;
 
@@ -16,33 +19,35 @@ namespace HaAgent.Diagnostics.Explanations;
 /// The bytes of this server's WAL whose receipt each connected standby has not confirmed, by member name.
 /// </param>
 /// <param name="Members">The API URL of each member in the last DCS snapshot, however old, by member name.</param>
-/// <param name="Routing">Null if the agent is too old to report it.</param>
-/// <param name="StalledStandbys">
-/// The connected standbys that are behind and confirm no further WAL. Null if the agent is too old to report them.
-/// </param>
+/// <param name="StalledStandbys">The connected standbys that are behind and confirm no further WAL.</param>
 public sealed record LocalKnowledge(
     ImmutableArray<FailedCondition> FailedConditions,
     bool CommitsLocally,
     bool IsLoopStalled,
     IReadOnlyDictionary<string, long> UnconfirmedBytes,
     IReadOnlyDictionary<string, string> Members,
-    ClientRouting? Routing = null,
-    IReadOnlyList<string>? StalledStandbys = null
+    ClientRouting Routing,
+    IReadOnlyList<string> StalledStandbys
 )
 {
     /// <summary>The JSON key of this record in the response.</summary>
     public const string Key = "why";
 
     /// <summary>The election rules that read the node's own state or the history of its data directory.</summary>
-    private static readonly string[] LocalRules = ["R50", "R52", "R71"];
+    private static readonly Rule[] LocalRules =
+    [
+        Decider.GetRule(ElectionRules.WaitIfIneligible),
+        Decider.GetRule(ElectionRules.WaitIfDataIsOutdated),
+        Decider.GetRule(ElectionRules.WaitForReclaim),
+    ];
 
     /// <summary>The rule that waits for a primary without a lock. It applies only without a leader.</summary>
-    private const string IncomingWalRule = "R72";
+    private static readonly Rule IncomingWalRule = Decider.GetRule(ElectionRules.WaitIfPreviousPrimaryRuns);
 
     private static readonly TimeSpan MinStallTime = TimeSpan.FromSeconds(3);
 
     /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>
-    public static LocalKnowledge From(NodeView view, bool isLoopStalled, WalSenderProgress? walSenders = null)
+    public static LocalKnowledge From(NodeView view, bool isLoopStalled)
     {
         ArgumentNullException.ThrowIfNull(view);
         var members = (view.State.Dcs.Last?.Members ?? []).Where(member => member.ApiUrl is not null);
@@ -53,13 +58,9 @@ public sealed record LocalKnowledge(
             GetUnconfirmedBytes(view.Sql()),
             members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
             new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null),
-            FindStalledStandbys(view.Sql(), walSenders)
+            FindStalledStandbys(view.Sql(), view.State.WalSenders)
         );
     }
-
-    /// <summary>Returns whether a manual failover promotes its candidate in spite of the condition.</summary>
-    internal static bool IsOverriddenByFailover(FailedCondition condition) =>
-        condition.Rule is "R52" or IncomingWalRule;
 
     private static IEnumerable<FailedCondition> FindFailedConditions(NodeView view)
     {
@@ -93,9 +94,9 @@ public sealed record LocalKnowledge(
     }
 
     /// <summary>Returns the standbys that had stalled in the last HA cycle, and have not advanced since.</summary>
-    private static List<string> FindStalledStandbys(SqlReading.Answered? sql, WalSenderProgress? lastCycle)
+    private static List<string> FindStalledStandbys(SqlReading.Answered? sql, WalSenderProgress lastCycle)
     {
-        if (sql is null || lastCycle is null)
+        if (sql is null)
         {
             return [];
         }

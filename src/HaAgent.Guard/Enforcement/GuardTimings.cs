@@ -4,7 +4,7 @@ namespace HaAgent.Guard.Enforcement;
 
 /// <summary>
 /// Timing constants of the lease guard, the process that terminates PostgreSQL if the leader lease is not renewed in
-/// time. At startup the agent uses them to verify that the guard can finish before the lease expires.
+/// time. A test uses them to verify that the guard can finish before the lease expires.
 /// </summary>
 public static class GuardTimings
 {

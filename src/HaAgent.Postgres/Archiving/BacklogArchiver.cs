@@ -82,7 +82,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc cref="IPostgresServer.ArchiveShutdownCheckpointAsync"/>
+    /// <inheritdoc cref="IServerLifecycle.ArchiveShutdownCheckpointAsync"/>
     public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) =>
         StepRunner.RunAsync(_context, "archiving the shutdown checkpoint", logOnlyFailure: true, () =>
             SuspendForAsync(() => ArchiveForDemotionAsync(cancellationToken), cancellationToken)

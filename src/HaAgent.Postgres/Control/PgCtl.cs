@@ -66,7 +66,7 @@ internal sealed partial class PgCtl(
             || postmaster.Signal(PidFd.SigHup);
     }
 
-    /// <inheritdoc cref="IPostgresServer.RequestFastShutdown"/>
+    /// <inheritdoc cref="IServerLifecycle.RequestFastShutdown"/>
     public void RequestFastShutdown(Instant deadline)
     {
         var exited = postmaster.Exited;

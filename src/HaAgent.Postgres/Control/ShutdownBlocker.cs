@@ -2,18 +2,18 @@ using HaAgent.Model.Server;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Describes what a server that is shutting down is waiting for.</summary>
+/// <summary>Finds what a server that is shutting down is waiting for.</summary>
 internal static class ShutdownBlocker
 {
     private const string WalSender = "walsender ";
     private const string Archiver = "archiver ";
 
-    /// <summary>Returns a phrase that completes "waiting for".</summary>
+    /// <summary>Derives the stage from the processes and the control file.</summary>
     /// <param name="titles">The titles of the postmaster's children.</param>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
     /// <param name="state">The state in the control file, or null if the file cannot be read.</param>
     /// <param name="unarchivedSegments">The number of WAL segments waiting for the archiver.</param>
-    public static string Describe(
+    public static ShutdownWait Find(
         IReadOnlyCollection<string> titles,
         string clusterName,
         ControlState? state,
@@ -23,12 +23,12 @@ internal static class ShutdownBlocker
         var clients = titles.Count(title => BackendTitle.IsClient(title, clusterName));
         if (clients > 0)
         {
-            return $"{clients} client backend{(clients == 1 ? "" : "s")} to exit";
+            return new(ShutdownStage.Clients, clients);
         }
 
         if (state is ControlState.ShuttingDown)
         {
-            return "the shutdown checkpoint";
+            return new(ShutdownStage.Checkpoint);
         }
 
         // Check whether the shutdown checkpoint is done. Before PostgreSQL 18, the checkpointer exits after that
@@ -38,14 +38,11 @@ internal static class ShutdownBlocker
             || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal))
         )
         {
-            return AppendProcesses(
-                    "its last processes to exit",
-                    ": ",
-                    [.. FindTitles(titles, Archiver), .. FindTitles(titles, WalSender)]
-                ) + (unarchivedSegments > 0 ? $"; WAL files still to be archived: {unarchivedSegments}" : "");
+            var processes = FindTitles(titles, Archiver).Concat(FindTitles(titles, WalSender));
+            return new(ShutdownStage.LastProcesses, unarchivedSegments, string.Join(", ", processes));
         }
 
-        return AppendProcesses("the shutdown checkpoint to begin", "; still sending: ", FindTitles(titles, WalSender));
+        return new(ShutdownStage.WalSenders, Processes: string.Join(", ", FindTitles(titles, WalSender)));
     }
 
     private static List<string> FindTitles(IReadOnlyCollection<string> titles, string processName) =>
@@ -56,7 +53,4 @@ internal static class ShutdownBlocker
                 )
                 .OfType<string>(),
         ];
-
-    private static string AppendProcesses(string text, string separator, List<string> processes) =>
-        processes.Count > 0 ? $"{text}{separator}{string.Join(", ", processes)}" : text;
 }

@@ -34,7 +34,7 @@ internal sealed class DivergedWalSaver : IDisposable
 
     private string WalDirectory => Path.Combine(_context.DataDirectory, "pg_wal");
 
-    /// <inheritdoc cref="IPostgresServer.SaveDivergedWalAsync"/>
+    /// <inheritdoc cref="IServerData.SaveDivergedWalAsync"/>
     public async Task<StepResult> SaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
         var startedAt = _context.Now;

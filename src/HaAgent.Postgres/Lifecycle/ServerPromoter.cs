@@ -19,7 +19,7 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
 
     private bool _mayBeRequested;
 
-    /// <inheritdoc cref="IPostgresServer.PromoteAsync"/>
+    /// <inheritdoc cref="IServerLifecycle.PromoteAsync"/>
     public async Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken)
     {
         var result = await StepRunner.RunAsync(context, "promotion", logOnlyFailure: true, async () =>

@@ -87,31 +87,30 @@ internal sealed class ServerWaiter(ServerContext context)
         }
     }
 
-    /// <summary>Returns a description of what the shutdown is waiting for.</summary>
-    /// <remarks>
-    /// PostgreSQL waits first for its clients, then for each walsender to send all WAL, then for the shutdown
-    /// checkpoint. The description changes whenever there is progress, even with <c>update_process_title = off</c>, so
-    /// the caller can compare descriptions to detect a stall.
-    /// </remarks>
-    public async Task<string> DescribeShutdownBlockerAsync(Instant deadline)
+    /// <inheritdoc cref="IServerLifecycle.GetShutdownWaitAsync"/>
+    /// <remarks>The result shows progress even with <c>update_process_title = off</c>.</remarks>
+    public async Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline)
     {
         try
         {
             var state = await ReadControlStateAsync(deadline);
             var unarchivedSegments = await context.Disk.RunAsync(CountUnarchivedSegments, GetRemainingTime(deadline));
-            var description = ShutdownBlocker.Describe(
+            var wait = ShutdownBlocker.Find(
                 [.. context.Postmaster.GetChildren().Select(DescribeProcess)],
                 context.Options.Scope,
                 state,
                 unarchivedSegments
             );
             return state != ControlState.ShutDown && context.Postmaster.FindCheckpointer() is { } checkpointer
-                ? $"{description}; the checkpointer has written {ProcScan.GetBytesWritten(checkpointer) >> 20} MiB"
-                : description;
+                ? wait with
+                {
+                    WrittenMebibytes = ProcScan.GetBytesWritten(checkpointer) >> 20,
+                }
+                : wait;
         }
         catch (TimeoutException)
         {
-            return "the disk of the data directory, which is not responding";
+            return new(ShutdownStage.DiskHung);
         }
     }
 

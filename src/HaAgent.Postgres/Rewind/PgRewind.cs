@@ -15,7 +15,7 @@ namespace HaAgent.Postgres.Rewind;
 
 /// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
 /// <param name="saveDivergedWal">
-/// Saves the WAL that the rewind will discard. See <see cref="IPostgresServer.SaveDivergedWalAsync"/>.
+/// Saves the WAL that the rewind will discard. See <see cref="IServerData.SaveDivergedWalAsync"/>.
 /// </param>
 /// <remarks>
 /// A marker file exists while <c>pg_rewind</c> runs. If the marker is left behind, the data directory may be partly

@@ -7,7 +7,7 @@ using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Runtime;
 
-/// <summary>Implements <see cref="IPostgresServer.ProbeWritesAsync"/>.</summary>
+/// <summary>Implements <see cref="IServerProbe.ProbeWritesAsync"/>.</summary>
 /// <remarks>
 /// A check that is pending at the end of a round counts as a fault only if nothing else shows progress. That is what
 /// distinguishes a hung server from an overloaded one. The probe logs in only if it has a reason to suspect the

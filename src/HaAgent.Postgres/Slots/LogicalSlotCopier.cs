@@ -47,7 +47,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
             () => CopySlotFilesAsync(leader, slots, cancellationToken)
         );
 
-    /// <inheritdoc cref="IPostgresServer.FetchSlotWalAsync"/>
+    /// <inheritdoc cref="IServerSlots.FetchSlotWalAsync"/>
     public async Task<SlotWalFetch> FetchWalAsync(Upstream leader, string slot, CancellationToken cancellationToken)
     {
         SlotWalFetcher? fetcher = null;

@@ -100,7 +100,7 @@ internal sealed class DcsEffects(
 
     public void CreateInitialize(NodeView view) => StartWrite("initialize", async () =>
         {
-            var outcome = await dcs.CreateAsync(DcsRecord.Initialize, "", GetDeadline(view), CancellationToken.None);
+            var outcome = await CreateInitializeAsync(view, "");
             if (outcome == WriteOutcome.Written)
             {
                 loop.Node.Apply(new BootstrapClaimed());
@@ -113,19 +113,8 @@ internal sealed class DcsEffects(
     public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
         StartWrite("initialize", () =>
             write.KeyExists
-                ? dcs.WriteAsync(
-                    DcsRecord.Initialize,
-                    write.SystemIdentifier,
-                    expected: null,
-                    GetDeadline(view),
-                    CancellationToken.None
-                )
-                : dcs.CreateAsync(
-                    DcsRecord.Initialize,
-                    write.SystemIdentifier,
-                    GetDeadline(view),
-                    CancellationToken.None
-                )
+                ? WriteAsync(view, DcsRecord.Initialize, write.SystemIdentifier, expected: null)
+                : CreateInitializeAsync(view, write.SystemIdentifier)
         );
 
     /// <summary>
@@ -133,31 +122,18 @@ internal sealed class DcsEffects(
     /// delete succeeded without a response, the key may now belong to another node.
     /// </summary>
     public void DeleteInitialize(NodeView view) =>
-        StartWrite("initialize", () =>
-            dcs.DeleteAsync(
-                DcsRecord.Initialize,
-                view.Cluster?.InitializeVersion,
-                GetDeadline(view),
-                CancellationToken.None
-            )
-        );
+        StartWrite("initialize", () => DeleteAsync(view, DcsRecord.Initialize, view.Cluster?.InitializeVersion));
 
     public void DeleteLeader(NodeView view, DcsVersion expected) =>
-        StartWrite("leader", () =>
-            dcs.DeleteAsync(DcsRecord.Leader, expected, GetDeadline(view), CancellationToken.None)
-        );
+        StartWrite("leader", () => DeleteAsync(view, DcsRecord.Leader, expected));
 
     public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
-        StartWrite("config", () =>
-            dcs.WriteAsync(DcsRecord.Config, json, write.Version, GetDeadline(view), CancellationToken.None)
-        );
+        StartWrite("config", () => WriteAsync(view, DcsRecord.Config, json, write.Version));
 
     public void ClearFailover(NodeView view, Decision.ClearFailoverRequest clear)
     {
         var value = FailoverRecord.Write(NodeName.None, NodeName.None, scheduledAt: null);
-        StartWrite("failover", () =>
-            dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, GetDeadline(view), CancellationToken.None)
-        );
+        StartWrite("failover", () => WriteAsync(view, DcsRecord.Failover, value, clear.Version));
     }
 
     /// <summary>
@@ -195,12 +171,19 @@ internal sealed class DcsEffects(
     {
         var request = view.Cluster!.Failover; // Not null: the decision was based on this snapshot.
         var value = FailoverRecord.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
-        StartWrite("failover", () =>
-            dcs.WriteAsync(DcsRecord.Failover, value, request.Version, GetDeadline(view), CancellationToken.None)
-        );
+        StartWrite("failover", () => WriteAsync(view, DcsRecord.Failover, value, request.Version));
     }
 
     private static Instant GetDeadline(NodeView view) => view.At + view.Settings.RetryTimeout;
+
+    private Task<WriteOutcome> WriteAsync(NodeView view, DcsRecord record, string value, DcsVersion? expected) =>
+        dcs.WriteAsync(record, value, expected, GetDeadline(view), CancellationToken.None);
+
+    private Task<WriteOutcome> DeleteAsync(NodeView view, DcsRecord record, DcsVersion? expected) =>
+        dcs.DeleteAsync(record, expected, GetDeadline(view), CancellationToken.None);
+
+    private Task<WriteOutcome> CreateInitializeAsync(NodeView view, string value) =>
+        dcs.CreateAsync(DcsRecord.Initialize, value, GetDeadline(view), CancellationToken.None);
 
     private void SendLeaseRequest(
         NodeView view,
@@ -271,13 +254,7 @@ internal sealed class DcsEffects(
             keepCandidate ? request.Candidate : NodeName.None,
             scheduledAt: null
         );
-        var outcome = await dcs.WriteAsync(
-            DcsRecord.Failover,
-            value,
-            view.Settings.Pause ? request.Version : null,
-            GetDeadline(view),
-            CancellationToken.None
-        );
+        var outcome = await WriteAsync(view, DcsRecord.Failover, value, view.Settings.Pause ? request.Version : null);
         LogIfNotWritten("failover", outcome);
     }
 
@@ -288,13 +265,7 @@ internal sealed class DcsEffects(
             var value = VoluntaryFailover.Write(view.Self);
             LogIfNotWritten(
                 "voluntary failover",
-                await dcs.WriteAsync(
-                    DcsRecord.VoluntaryFailover,
-                    value,
-                    expected: null,
-                    GetDeadline(view),
-                    CancellationToken.None
-                )
+                await WriteAsync(view, DcsRecord.VoluntaryFailover, value, expected: null)
             );
         }
 
@@ -318,16 +289,7 @@ internal sealed class DcsEffects(
                 ?? MissingWal.GetFinalWal(view)?.Final.Timeline
                 ?? Timeline.Unknown;
             var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
-            LogIfNotWritten(
-                "status",
-                await dcs.WriteAsync(
-                    DcsRecord.Status,
-                    status,
-                    expected: null,
-                    GetDeadline(view),
-                    CancellationToken.None
-                )
-            );
+            LogIfNotWritten("status", await WriteAsync(view, DcsRecord.Status, status, expected: null));
         }
     }
 

@@ -1,4 +1,5 @@
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
@@ -53,7 +54,7 @@ internal static partial class EffectsLog
         Level = LogLevel.Warning,
         Message = "PostgreSQL has been stopping for {Seconds} s; the shutdown is waiting for {WaitsFor}"
     )]
-    public static partial void StopIsSlow(ILogger logger, int seconds, string waitsFor);
+    public static partial void StopIsSlow(ILogger logger, int seconds, ShutdownWait waitsFor);
 
     [LoggerMessage(EventId = 2050, Message = "Status of member {Peer}: {Answer}")]
     public static partial void PeerStatus(ILogger logger, LogLevel level, NodeName peer, string answer);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Fencing;
 using HaAgent.Core.State.Server;
@@ -27,11 +28,6 @@ internal sealed class JobRunner(
         "standby_cluster is set, so no server of this cluster may accept writes";
     private const string NoGuardMessage = "the lease guard is not running, has fired, or its deadline has passed";
 
-    private readonly JobSteps _steps = new(postgres, new BeforeStopScript(postgres, scripts, settings), loop.Clock)
-    {
-        Kills = loop.Kills,
-        Peers = peers,
-    };
     private CancellationTokenSource? _cancellation;
     private TaskCompletionSource<bool>? _permission;
     private long _lastId;
@@ -61,11 +57,19 @@ internal sealed class JobRunner(
     public required Func<LeaseGuardCommand> GetGuardCommand { get; init; }
 
     /// <summary>The connection poolers that are paused before a planned shutdown of the primary, or null.</summary>
-    public IConnectionPoolers? Poolers
-    {
-        get => _steps.Poolers;
-        init => _steps.Poolers = value;
-    }
+    public IConnectionPoolers? Poolers { get; init; }
+
+    private DataDirectorySteps Data => new(postgres, postgres, SetPhase);
+
+    private ShutdownSteps Shutdown =>
+        new(postgres, scripts, settings, loop.Clock, SetPhase, LogSlowStop)
+        {
+            Kills = loop.Kills,
+            Peers = peers,
+            Poolers = Poolers,
+        };
+
+    private PromotionSteps Promotion => new(postgres, postgres, Shutdown, loop.Clock, SetPhase);
 
     public void Start(JobSpec spec)
     {
@@ -74,7 +78,7 @@ internal sealed class JobRunner(
             ++_lastId,
             spec,
             Instant.Now(loop.Clock),
-            Phase: "",
+            JobPhase.Other,
             PendingPermission: null,
             IsCancelRequested: false
         );
@@ -148,21 +152,21 @@ internal sealed class JobRunner(
         switch (spec)
         {
             case JobSpec.Bootstrap bootstrap:
-                return await _steps.BootstrapAsync(bootstrap, SetPhase, cancellationToken);
+                return await Data.BootstrapAsync(bootstrap, cancellationToken);
             case JobSpec.BaseBackup backup:
-                return await _steps.BaseBackupAsync(backup, SetPhase, cancellationToken);
+                return await Data.BaseBackupAsync(backup, cancellationToken);
             case JobSpec.StartPrimary start:
                 var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.SyncStandbyNames);
 
                 // If the guard cannot be armed, report DeadlinePassed, which does not count as a failed start.
                 return TryArmGuard(spec)
-                    ? await _steps.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
+                    ? await Data.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
                     : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
             case JobSpec.StartReplica start:
-                return await _steps.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
+                return await Data.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
             case JobSpec.PrePromote script:
                 SetPhase("pre_promote");
-                return JobSteps.ToJobResult(
+                return JobResult.From(
                     await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
                 );
             case JobSpec.ReceiveRemainingWal receive:
@@ -171,32 +175,32 @@ internal sealed class JobRunner(
                 return await new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(check.Source, cancellationToken);
             case JobSpec.Promote promote:
                 return TryArmGuard(spec)
-                    ? await _steps.PromoteAsync(promote, SetPhase, cancellationToken)
+                    ? await Promotion.PromoteAsync(promote, cancellationToken)
                     : new JobResult.Failed(NoGuardMessage);
             case JobSpec.StopForHandover stop:
-                return await _steps.StopForHandoverAsync(stop, SetPhase, LogSlowStop, cancellationToken);
+                return await Shutdown.StopForHandoverAsync(stop, cancellationToken);
             case JobSpec.StopForRestart stop:
-                return await _steps.StopForRestartAsync(stop, SetPhase, LogSlowStop, cancellationToken);
+                return await Shutdown.StopForRestartAsync(stop, cancellationToken);
             case JobSpec.StopForDemotion:
-                return await _steps.StopForDemotionAsync(SetPhase, cancellationToken);
+                return await Shutdown.StopForDemotionAsync(cancellationToken);
             case JobSpec.Stop stop:
-                return await _steps.StopAsync(stop, SetPhase, cancellationToken);
+                return await Shutdown.StopAsync(stop, cancellationToken);
             case JobSpec.SendWal send:
                 return await new WalTransfer(postgres, peers, loop.Clock).RunAsync(send, cancellationToken);
             case JobSpec.CheckDivergence check:
-                return await _steps.CheckDivergenceAsync(check.Leader, cancellationToken);
+                return await Data.CheckDivergenceAsync(check.Leader, cancellationToken);
             case JobSpec.Rewind rewind:
-                return await _steps.RewindAsync(
+                return await Data.RewindAsync(
                     rewind,
                     () => RequestPermissionAsync(PermissionKind.RewindDataDirectory),
                     cancellationToken
                 );
             case JobSpec.CopySlots copy:
-                return await _steps.CopySlotsAsync(copy, SetPhase, cancellationToken);
+                return await CopySlotsAsync(copy, cancellationToken);
             case JobSpec.Discard discard:
                 return await DiscardAsync(discard, cancellationToken);
             default:
-                throw new System.Diagnostics.UnreachableException();
+                throw new UnreachableException();
         }
     }
 
@@ -225,10 +229,19 @@ internal sealed class JobRunner(
         return true;
     }
 
+    private async Task<JobResult> CopySlotsAsync(JobSpec.CopySlots spec, CancellationToken cancellationToken)
+    {
+        SetPhase("stopping", JobPhase.Stopping);
+        var stopped = await Shutdown.StopAsync(new JobSpec.Stop(spec.Label), cancellationToken);
+        return stopped is JobResult.Done
+            ? JobResult.From(await postgres.CopySlotsAsync(spec.Leader, spec.Slots, cancellationToken))
+            : stopped;
+    }
+
     private async Task<JobResult> DiscardAsync(JobSpec.Discard discard, CancellationToken cancellationToken) =>
         discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
-            ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
-            : new JobResult.Failed(JobSteps.PermissionDeniedMessage);
+            ? await Data.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
+            : new JobResult.Failed(DataDirectorySteps.PermissionDeniedMessage);
 
     private string GetExpectedSystemIdentifier(JobSpec.Discard discard) =>
         discard.SystemIdentifier.Length > 0
@@ -243,17 +256,17 @@ internal sealed class JobRunner(
         return _permission.Task;
     }
 
-    private void SetPhase(string phase)
+    private void SetPhase(string description, JobPhase phase = JobPhase.Other)
     {
         if (Current is { } job)
         {
             Current = job with { Phase = phase };
-            EffectsLog.JobPhase(loop.Logger, job.Label, phase);
+            EffectsLog.JobPhase(loop.Logger, job.Label, description);
             Changed?.Invoke();
         }
     }
 
-    private void LogSlowStop(TimeSpan duration, string waitsFor) =>
+    private void LogSlowStop(TimeSpan duration, ShutdownWait waitsFor) =>
         EffectsLog.StopIsSlow(loop.Logger, (int)duration.TotalSeconds, waitsFor);
 
     private void LogResult(JobSpec spec, JobResult result, TimeSpan duration)
@@ -267,11 +280,37 @@ internal sealed class JobRunner(
                 or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }
         )
         {
-            EffectsLog.JobFailed(loop.Logger, spec.Label, duration.TotalSeconds, JobSteps.Describe(result));
+            EffectsLog.JobFailed(loop.Logger, spec.Label, duration.TotalSeconds, Describe(result));
         }
         else
         {
-            EffectsLog.JobEnded(loop.Logger, spec.Label, duration.TotalSeconds, JobSteps.Describe(result));
+            EffectsLog.JobEnded(loop.Logger, spec.Label, duration.TotalSeconds, Describe(result));
         }
     }
+
+    internal static string Describe(JobResult result) =>
+        result switch
+        {
+            JobResult.Done => "done",
+            JobResult.Canceled => "canceled",
+            JobResult.Failed failed => failed.Detail,
+            JobResult.Aborted aborted => aborted.Detail,
+            JobResult.Started { Outcome: StartOutcome.Running } => "PostgreSQL is ready",
+            JobResult.Started { Outcome: StartOutcome.StillStarting } => "PostgreSQL is still starting",
+            JobResult.Started { Outcome: StartOutcome.DeadlinePassed } started => $"not started: {started.Detail}",
+            JobResult.Started started => started.Detail,
+            JobResult.ShutDown { StreamingStandbys.IsEmpty: true } down =>
+                $"shut down cleanly at {down.Facts.FinalPosition}; no standby was streaming",
+            JobResult.ShutDown down =>
+                $"shut down cleanly at {down.Facts.FinalPosition}; streaming standbys: {string.Join(", ", down.StreamingStandbys)}",
+            JobResult.DivergenceChecked { Facts.Error.Length: > 0 } compared => compared.Facts.Error,
+            JobResult.DivergenceChecked compared =>
+                $"this node is at {compared.Facts.Local.Lsn} on timeline {compared.Facts.Local.Timeline}, "
+                    + $"and the leader is on timeline {compared.Facts.LeaderTimeline}",
+            JobResult.Rewound { Outcome: RewindOutcome.Done } => "done",
+            JobResult.Rewound { Outcome: RewindOutcome.NotNeeded } => "no rewind was required",
+            JobResult.Rewound { Outcome: RewindOutcome.NotStarted } rewound => $"will be retried: {rewound.Detail}",
+            JobResult.Rewound rewound => rewound.Detail,
+            _ => throw new UnreachableException(),
+        };
 }

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Runtime.Effects;
 
 /// <summary>Polls the other members for their WAL positions, and reports each response as an event.</summary>
-internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopServices loop)
+internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServices loop)
 {
     private readonly RepeatFilter _statusLogFilter = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(30));
 

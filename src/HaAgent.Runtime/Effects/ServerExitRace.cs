@@ -10,7 +10,7 @@ internal static class ServerExitRace
     /// <returns>The step's result, or the default value if the server has exited.</returns>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public static async Task<T?> RunAsync<T>(
-        IPostgresServer postgres,
+        IServerLifecycle postgres,
         Func<CancellationToken, Task<T>> runStep,
         CancellationToken cancellationToken
     )

@@ -1,3 +1,4 @@
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Runtime.Effects;
@@ -8,7 +9,7 @@ namespace HaAgent.Runtime.Effects;
 /// <param name="stallTimeout">How long the shutdown may make no progress if there is no fixed limit.</param>
 internal sealed class ShutdownDeadline(Instant startedAt, TimeSpan? timeout, TimeSpan stallTimeout)
 {
-    private string? _waitsFor;
+    private ShutdownWait? _waitsFor;
 
     public Instant At { get; private set; } = startedAt + (timeout ?? stallTimeout);
 
@@ -18,8 +19,8 @@ internal sealed class ShutdownDeadline(Instant startedAt, TimeSpan? timeout, Tim
             ? $"did not stop within primary_stop_timeout ({limit.TotalSeconds:0} s)"
             : $"made no progress for {stallTimeout.TotalSeconds:0} s during its shutdown";
 
-    /// <summary>Records what the shutdown is waiting for. A changed description counts as progress.</summary>
-    public void Update(string waitsFor, Instant now)
+    /// <summary>Records what the shutdown is waiting for. Any change counts as progress.</summary>
+    public void Update(ShutdownWait waitsFor, Instant now)
     {
         if (timeout is null && _waitsFor is not null && waitsFor != _waitsFor)
         {

@@ -8,7 +8,7 @@ namespace HaAgent.Runtime.Effects;
 /// Waits until the leader of a standby cluster has received all WAL from the source cluster, which is the cluster that
 /// it replicates from. The wait happens before the standby leader is promoted.
 /// </summary>
-internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock)
+internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 

@@ -10,7 +10,7 @@ namespace HaAgent.Runtime.Effects;
 /// A successful transfer does not qualify a standby as a candidate. Only the position that the standby reports in a
 /// later poll does, because that position shows that PostgreSQL has accepted the WAL.
 /// </remarks>
-internal sealed class WalTransfer(IPostgresServer postgres, IPeers peers, TimeProvider clock)
+internal sealed class WalTransfer(IServerWal postgres, IPeers peers, TimeProvider clock)
 {
     /// <summary>A transfer has stalled if one chunk takes longer than this.</summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(5);

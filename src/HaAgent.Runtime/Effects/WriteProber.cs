@@ -15,7 +15,7 @@ namespace HaAgent.Runtime.Effects;
 /// <param name="getView">Returns the view of the HA loop's last iteration, or null before the first one.</param>
 /// <param name="alarmClock">The clock for the intervals. Its timers do not use the thread pool.</param>
 internal sealed partial class WriteProber(
-    IPostgresServer postgres,
+    IServerProbe postgres,
     Func<NodeView?> getView,
     TimeProvider alarmClock,
     LoopServices loop

@@ -18,7 +18,7 @@ namespace HaAgent.Runtime.Fencing;
 /// at the deadline. The server is fenced once no client backend is left and none can start. A checkpoint or the
 /// archiver may keep running, because neither can acknowledge a commit.
 /// </remarks>
-internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guard, TimeProvider clock, ILogger logger)
+internal sealed class FenceEscalation(IServerLifecycle postgres, ILeaseGuard guard, TimeProvider clock, ILogger logger)
 {
     /// <summary>
     /// The minimum time that an immediate shutdown gets before SIGKILL, if fencing began before the deadline.
@@ -143,7 +143,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// Returns the result of <paramref name="wait"/>, or false if <paramref name="limit"/> passes first.
     /// </summary>
     /// <remarks>
-    /// This method uses its own timer. The wait methods of <see cref="IPostgresServer"/> enforce their deadlines
+    /// This method uses its own timer. The wait methods of <see cref="IServerLifecycle"/> enforce their deadlines
     /// through the thread pool, but fencing must work even if the pool is exhausted.
     /// </remarks>
     private async Task<bool> WaitUntilAsync(Instant limit, Func<Instant, Task<bool>> wait)

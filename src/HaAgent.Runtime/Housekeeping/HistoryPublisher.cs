@@ -11,7 +11,7 @@ namespace HaAgent.Runtime.Housekeeping;
 /// Writes <c>/history</c> and <c>/haagent/timelines</c>. The latter records the timeline IDs used so far. Both keys are
 /// built from the local server's timeline history file.
 /// </summary>
-internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
+internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
 {
     /// <summary>
     /// Writes each of the two keys if it is out of date. Timeline 1 has no history file, and its history is empty. On

@@ -3,7 +3,9 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.WriteFaults;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Server;
+using HaAgent.Runtime.Slots;
 using HaAgent.Runtime.Threading;
 
 namespace HaAgent.Runtime.Housekeeping;
@@ -21,11 +23,11 @@ internal static class HousekeepingPlanner
         ("the check of the status record", (view, _) => StatusRecordTask.GetIfDue(view)),
         ("the check of the failsafe record", FailsafeRecordTask.GetIfDue),
         ("the check of the history record", (view, _) => HistoryTask.GetIfDue(view)),
-        ("the check of the record of recreated slots", (view, _) => RecreatedSlotsTask.GetIfDue(view)),
+        ("the check of the record of recreated slots", (view, _) => GetRecreatedSlotsRepairIfDue(view)),
         ("the check of the last voluntary failover", (view, _) => GetVoluntaryFailoverDeletionIfDue(view)),
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
         ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
-        ("the check of the replication slots", (view, _) => SlotsTask.GetIfDue(view)),
+        ("the check of the replication slots", (view, _) => GetSlotChangesIfDue(view)),
         ("the check for a checkpoint", (view, _) => GetCheckpointIfDue(view)),
         ("the check for paused replay", (view, _) => GetResumeReplayIfDue(view)),
         ("the check of the member record", MemberRecordTask.GetIfDue),
@@ -75,6 +77,14 @@ internal static class HousekeepingPlanner
             ? new HousekeepingTask.DeleteVoluntaryFailover(last.Version)
             : null;
 
+    private static HousekeepingTask.ChangeSlots? GetSlotChangesIfDue(NodeView view) =>
+        SlotPlanner.GetDueChanges(view) is { IsEmpty: false } changes ? new(changes) : null;
+
+    private static HousekeepingTask.RepairRecreatedSlotsRecord? GetRecreatedSlotsRepairIfDue(NodeView view) =>
+        view.HoldsLock() && view.Cluster is { } cluster && cluster.IsUnreadable(DcsRecord.RecreatedSlots)
+            ? new(RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots), cluster.RecreatedSlots.Version)
+            : null;
+
     private static HousekeepingTask.Checkpoint? GetCheckpointIfDue(NodeView view) =>
         view.State.Housekeeping.Checkpoint == CheckpointState.Due && view.Sql() is { InRecovery: false }
             ? new HousekeepingTask.Checkpoint()
@@ -93,7 +103,7 @@ internal static class HousekeepingPlanner
         (view.Sql() is { InRecovery: true, ReplayPaused: true } || DoesQueryBlockCommits(view))
         && !view.IsPaused()
         && view.Job is null
-            ? new HousekeepingTask.ResumeReplay()
+            ? new HousekeepingTask.ResumeReplay(IsPaused: view.Sql() is { ReplayPaused: true })
             : null;
 
     /// <summary>

@@ -173,13 +173,8 @@ internal sealed class HousekeepingRunner(
                 loop.Node.Apply(new CheckpointStarted());
                 loop.Background.Track(CheckpointAsync(task));
                 break;
-            case HousekeepingTask.ResumeReplay:
-                var interval = view.Sql() is { ReplayPaused: true }
-                    ? PausedReplayCheckInterval
-                    : TimeSpan.FromSeconds(1);
-                _notBefore[task.Name] = Instant.Now(loop.Clock) + interval;
-                HandleResult(task, await postgres.ResumeReplayAsync(cancellationToken));
-                postgres.RequestProbe();
+            case HousekeepingTask.ResumeReplay resume:
+                await ResumeReplayAsync(resume, cancellationToken);
                 break;
             case HousekeepingTask.WakeRecovery:
                 loop.Node.Apply(new RecoveryWoken());
@@ -305,6 +300,16 @@ internal sealed class HousekeepingRunner(
         {
             callbacks.OnReloaded(previous, task.Applied);
         }
+    }
+
+    private async Task ResumeReplayAsync(HousekeepingTask.ResumeReplay task, CancellationToken cancellationToken)
+    {
+        _notBefore[task.Name] = Instant.Now(loop.Clock) + (task.IsPaused ? PausedReplayCheckInterval : RetryDelay);
+        var result = task.IsPaused
+            ? await postgres.ResumeReplayAsync(cancellationToken)
+            : await postgres.TerminateReplayBlockersAsync(cancellationToken);
+        HandleResult(task, result);
+        postgres.RequestProbe();
     }
 
     private async Task CheckpointAsync(HousekeepingTask task)

@@ -49,7 +49,8 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record WakeRecovery() : HousekeepingTask("reconnecting to the leader");
 
-    public sealed record ResumeReplay() : HousekeepingTask("resuming WAL replay");
+    /// <summary>Resumes paused replay, or else terminates the sessions that block replay.</summary>
+    public sealed record ResumeReplay(bool IsPaused) : HousekeepingTask("resuming WAL replay");
 
     /// <summary>
     /// Opens connections to the other members ahead of a switchover or failover to this node. Runs once for each

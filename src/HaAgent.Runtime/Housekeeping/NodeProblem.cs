@@ -8,9 +8,11 @@ using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.Rules.WriteFaults;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Runtime.Housekeeping;
 

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Runtime.Housekeeping;
 
 /// <summary>Samples the activity of recovery while a promotion is pending, and logs a delayed promotion.</summary>
-internal sealed partial class PromotionMonitor(IPostgresServer postgres, LoopServices loop)
+internal sealed partial class PromotionMonitor(IServerProbe postgres, LoopServices loop)
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
@@ -31,7 +31,7 @@ internal sealed partial class PromotionMonitor(IPostgresServer postgres, LoopSer
             _isSampling = true;
 
             // At other times, the startup process only polls for WAL, which is activity but no progress.
-            var isRecovering = view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobSpec.Promote.IssuedPhase };
+            var isRecovering = view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobPhase.PromotionIssued };
             loop.Background.RunWithFaultBarrier("the check of the promotion", () => SampleAsync(isRecovering));
         }
     }

@@ -12,6 +12,7 @@ using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Effects;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Runtime.Loop;
@@ -36,7 +37,6 @@ internal sealed class Cycle(
     private readonly PatroniLogLines _patroniLog = new(loop.Logger);
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
-    private readonly LeaderChangeReporter _leaderChanges = new(loop.Logger);
     private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
@@ -46,7 +46,7 @@ internal sealed class Cycle(
 
     /// <summary>Derives the entries of the event journal; null if none are wanted.</summary>
     public EventDetector? Events { get; } =
-        dependencies.Events is { } sink ? new EventDetector(sink, dependencies.Identity.Scope) : null;
+        dependencies.Events is { } sink ? new EventDetector(sink, dependencies.Identity.Scope, loop.Logger) : null;
 
     /// <summary>The view of the last iteration; null before the first one.</summary>
     public NodeView? LastView { get; private set; }
@@ -73,10 +73,10 @@ internal sealed class Cycle(
             var result = Decider.Decide(view, Decider.RuleSets, loop.Faults.Report);
             ruleIds.Add(result.RuleId);
             loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, result, nextTick));
-            loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
             loop.Faults.Run("the event journal", () =>
                 Events?.Update(view, result, dependencies.StatusCache.Latest?.Problem)
             );
+            loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
             executor.Execute(view, result.Decision);
             if (result.Decision is Decision.Wait wait)
             {
@@ -211,7 +211,7 @@ internal sealed class Cycle(
         loop.Node.Apply(new Observed(view));
         loop.Faults.Run("the retention of slots", () =>
         {
-            loop.Node.Apply(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
+            loop.Node.Apply(new SlotsRetained(SlotPlanner.GetRetainedSlots(view)));
             loop.Node.Apply(new SlotUseObserved(view.State.Housekeeping.UnmanagedSlots.Observe(view)));
         });
         view = _timing.Update(
@@ -237,7 +237,6 @@ internal sealed class Cycle(
 
         _guardFiringLogged = view.Guard.HasFired;
         _unreadable.Report(view.Cluster);
-        _leaderChanges.Report(view);
         _stalledStartup.Report(view);
         _patroniLog.Write(view, result.Decision);
         var reason = result.Decision.Reason;

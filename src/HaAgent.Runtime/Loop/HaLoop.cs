@@ -12,6 +12,7 @@ using HaAgent.Runtime.Effects;
 using HaAgent.Runtime.Fencing;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Slots;
 using HaAgent.Runtime.Status;
 using HaAgent.Runtime.Sync;
 using HaAgent.Runtime.Threading;
@@ -59,7 +60,7 @@ public sealed class HaLoop : IDisposable
     private readonly FailsafeEffects _failsafe;
     private readonly NodeRecordSaver _nodeRecord;
     private readonly WriteProber _writeProber;
-    private readonly LoopMeter _meter = new();
+    private readonly LoopMeter _meter;
     private readonly TimingMarginMonitor _margins;
     private readonly ILogger _logger;
     private Instant _nextTick;
@@ -72,6 +73,7 @@ public sealed class HaLoop : IDisposable
     {
         ArgumentNullException.ThrowIfNull(dependencies);
         _dependencies = dependencies;
+        _meter = new LoopMeter(dependencies.Events);
         _logger = dependencies.Loggers.CreateLogger("HaAgent.Loop");
         _node = new NodeContext(dependencies.Identity, _wake);
         _faults = new FaultBarrier(dependencies.Clock, _logger);

@@ -1,4 +1,5 @@
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 using HaAgent.Runtime.Sync;
 
 namespace HaAgent.Runtime.Loop;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Runtime.Loop;
 
-/// <summary>Log messages about the HA loop: its cycles and decisions, timing settings and leader changes.</summary>
+/// <summary>Log messages about the HA loop: its cycles, decisions and timing settings.</summary>
 /// <remarks>
 /// Parameters that a message does not mention, such as a reason ID, appear as fields in the JSON log.
 /// </remarks>
@@ -121,41 +121,6 @@ internal static partial class LoopLog
         Message = "The lease guard has stopped PostgreSQL, because the agent did not extend its deadline in time"
     )]
     public static partial void GuardFired(ILogger logger);
-
-    [LoggerMessage(
-        EventId = 2014,
-        Level = LogLevel.Warning,
-        Message = "The lease of the leader {Leader} has expired or was revoked"
-    )]
-    public static partial void LeaderLeaseExpired(ILogger logger, NodeName leader);
-
-    [LoggerMessage(
-        EventId = 2015,
-        Level = LogLevel.Information,
-        Message = "The leader {Leader} has released the leader lock"
-    )]
-    public static partial void LeaderReleasedLock(ILogger logger, NodeName leader);
-
-    [LoggerMessage(
-        EventId = 2016,
-        Level = LogLevel.Warning,
-        Message = "The leader {Leader} has lost the leader lock; the DCS does not show whether its lease expired"
-    )]
-    public static partial void LeaderKeyDisappeared(ILogger logger, NodeName leader);
-
-    [LoggerMessage(
-        EventId = 2017,
-        Level = LogLevel.Warning,
-        Message = "Failover: this node takes over from {Previous}, which lost the leader lock without a handover"
-    )]
-    public static partial void FailingOver(ILogger logger, NodeName previous);
-
-    [LoggerMessage(
-        EventId = 2018,
-        Level = LogLevel.Information,
-        Message = "The leader has changed from {Previous} to {Leader}"
-    )]
-    public static partial void LeaderChanged(ILogger logger, NodeName previous, NodeName leader);
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Error, Message = "Error communicating with DCS")]
     public static partial void DcsUnavailable(ILogger logger);

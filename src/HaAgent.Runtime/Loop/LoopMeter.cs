@@ -1,5 +1,5 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Node;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Runtime.Loop;
@@ -7,15 +7,12 @@ namespace HaAgent.Runtime.Loop;
 /// <summary>
 /// Collects metrics about the HA loop's decisions, cycles and leader changes. No decision depends on these metrics.
 /// </summary>
-internal sealed class LoopMeter
+internal sealed class LoopMeter(IEventSink? events)
 {
-    private readonly HandoverMeter _handover = new();
-
     public LoopStatistics Statistics { get; private set; } = LoopStatistics.None;
 
-    public void RecordDecision(NodeView view, Decision decision)
+    public void RecordDecision(Decision decision)
     {
-        _handover.Update(view, decision);
         var reason = decision.Reason.Id;
         Statistics = Statistics with
         {
@@ -23,7 +20,7 @@ internal sealed class LoopMeter
                 reason,
                 Statistics.DecisionCounts.GetValueOrDefault(reason) + 1
             ),
-            LastHandover = _handover.Last,
+            LastHandover = events?.LastPromotion ?? [],
         };
     }
 

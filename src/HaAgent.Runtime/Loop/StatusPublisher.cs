@@ -5,7 +5,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Lease;
-using HaAgent.Core.State.Sync;
+using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
@@ -36,7 +36,6 @@ internal sealed class StatusPublisher(
     private static readonly TimeSpan InterruptionGrace = TimeSpan.FromSeconds(3);
 
     private readonly ReplicationLagMeter _lagMeter = new();
-    private WalSenderProgress _walSenders = WalSenderProgress.None;
     private Instant? _interruptedSince;
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Available? _lastSnapshot;
@@ -52,8 +51,7 @@ internal sealed class StatusPublisher(
             _lastSnapshot = snapshot;
         }
 
-        _walSenders = view.Sql() is { } sql ? _walSenders.WithProbe(sql) : _walSenders;
-        faults.Run("the loop's metrics", () => meter.RecordDecision(view, result.Decision));
+        faults.Run("the loop's metrics", () => meter.RecordDecision(result.Decision));
         statusCache.Publish(CreateStatus(view, result, nextRun));
     }
 
@@ -106,7 +104,6 @@ internal sealed class StatusPublisher(
             HasOperation = view.State.Operation is not null,
             Guard = view.Guard,
             View = view,
-            WalSenders = _walSenders,
             Pooler = view.Pooler,
             ReplicationLag = _lagMeter.Measure(view.Sql(), LastLeaderLsn, view.At),
             RenewalDelays = renewalMeter.Delays,
@@ -169,7 +166,7 @@ internal sealed class StatusPublisher(
             !view.IsRunning()
             || view.IsStartingUp()
             || view.IsExitingForHandover()
-            || view.Job is { Phase: "stopping" }
+            || view.Job is { Phase: JobPhase.Stopping }
         )
         {
             return false;

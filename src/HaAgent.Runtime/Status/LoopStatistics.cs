@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Events;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Runtime.Status;
@@ -27,37 +28,6 @@ public sealed record LoopStatistics
     /// <summary>The number of unexpected exceptions that were logged without stopping the agent.</summary>
     public long InternalErrors { get; init; }
 
-    /// <summary>
-    /// The durations of the phases that this node performed in its last successful leader change, in order. Empty if
-    /// this node has not taken part in a leader change.
-    /// </summary>
-    public ImmutableArray<HandoverPhaseTiming> LastHandover { get; init; } = [];
-}
-
-/// <summary>The duration of one phase of a leader change.</summary>
-public readonly record struct HandoverPhaseTiming(HandoverPhase Phase, TimeSpan Duration);
-
-/// <summary>
-/// A phase of a leader change. The old leader performs the first three phases, and the new leader performs the rest.
-/// </summary>
-/// <remarks>The names of these values are published in lowercase as metric labels.</remarks>
-public enum HandoverPhase
-{
-    /// <summary>From the decision to switch over until PostgreSQL has shut down cleanly.</summary>
-    Stop,
-
-    /// <summary>From the shutdown until a candidate has confirmed the old leader's final LSN.</summary>
-    Confirm,
-
-    /// <summary>From the confirmation until the leader lock is released.</summary>
-    Release,
-
-    /// <summary>From when the new leader notices that the lock is free until it requests the lock.</summary>
-    Elect,
-
-    /// <summary>From the request until the new leader holds the lock.</summary>
-    Acquire,
-
-    /// <summary>From acquiring the lock until PostgreSQL accepts writes.</summary>
-    Promote,
+    /// <inheritdoc cref="IEventSink.LastPromotion"/>
+    public ImmutableArray<EventPhase> LastHandover { get; init; } = [];
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Lease;
-using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -173,9 +172,6 @@ public sealed record NodeStatus
 
     /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
     public NodeView? View { get; init; }
-
-    /// <summary>The write LSN of each connected standby, and when it last advanced. Used only for diagnosis.</summary>
-    public WalSenderProgress WalSenders { get; init; } = WalSenderProgress.None;
 
     public bool IsPaused => Settings.Pause;
 

@@ -17,7 +17,7 @@ namespace HaAgent.Runtime.Sync;
 /// The manager runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be
 /// replaced, and a task that hangs must not delay the replacement.
 /// </remarks>
-internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres, LoopServices loop)
+internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgres, LoopServices loop)
 {
     /// <summary>The backoff after a failed step.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);

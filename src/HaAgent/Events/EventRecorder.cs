@@ -46,6 +46,8 @@ internal sealed class EventRecorder : IEventSink, IDisposable
 
     public RoutingProgress Routing { get; }
 
+    public ImmutableArray<EventPhase> LastPromotion { get; private set; } = [];
+
     /// <summary>
     /// Applies reloaded settings. A webhook whose URL is unchanged keeps its queue. Calls must not overlap.
     /// </summary>
@@ -71,7 +73,8 @@ internal sealed class EventRecorder : IEventSink, IDisposable
 
     public void Record(SharedEvent change)
     {
-        if (!_isEnabled)
+        // The metrics show the phases of a promotion even if no events are wanted.
+        if (!_isEnabled && change.Takeover?.Promotion is null)
         {
             return;
         }
@@ -138,6 +141,11 @@ internal sealed class EventRecorder : IEventSink, IDisposable
         try
         {
             var (entry, isReporter) = await _resolver.ResolveAsync(shared, _exiting.Token);
+            if (shared.Takeover?.Promotion is not null && entry.Phases is { } phases)
+            {
+                LastPromotion = phases;
+            }
+
             Publish(entry, isReporter);
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -24,7 +24,7 @@ internal sealed record RestDependencies
     public required string Scope { get; init; }
     public required StatusCache PublishedStatus { get; init; }
     public required IDcs Dcs { get; init; }
-    public required IPostgresServer Postgres { get; init; }
+    public required IServerWal Postgres { get; init; }
     public required RequestQueue RequestQueue { get; init; }
 
     /// <summary>The source of <c>/events</c>; null to treat that path like any unknown one.</summary>

@@ -1,17 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Guard.Enforcement;
-using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
-using HaAgent.Platform;
 using HaAgent.Postgres.Persistence;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
-using HaAgent.Runtime.Fencing;
 using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Settings;
@@ -30,17 +26,8 @@ namespace HaAgent.Settings;
 /// </remarks>
 internal sealed class SettingsSource : ISettingsSource
 {
-    internal static readonly SafetyConstants DefaultConstants = new()
-    {
-        MaxKillLatency = GuardTimings.MaxDelayBeforeKill,
-        GuardShutdownDivisor = GuardTimings.ShutdownTimeoutDivisor,
-        GuardMinMargin = LeaseGuard.MinMargin,
-        MaxTimerDelay = AlarmThread.MaxDelay,
-    };
-
     private readonly Lock _lock = new();
     private readonly ILogger _logger;
-    private readonly SafetyConstants _constants;
     private readonly DcsCommandFilter _commandFilter;
     private readonly LocalConfiguration _startupConfiguration;
     private AgentOptions _options;
@@ -67,19 +54,15 @@ internal sealed class SettingsSource : ISettingsSource
     private string? _apiUrl;
     private HaProxyUsage _haProxy;
 
-    /// <param name="constants">
-    /// The constants against which the timing settings are checked; null uses <see cref="DefaultConstants"/>.
-    /// </param>
     /// <exception cref="ConfigurationException">
     /// The cached or bootstrap dynamic configuration is invalid, and there is no previous one to fall back on.
     /// </exception>
-    public SettingsSource(AgentOptions options, ILogger logger, SafetyConstants? constants = null)
+    public SettingsSource(AgentOptions options, ILogger logger)
     {
         _options = options;
         _startupConfiguration = options.Local;
         _logger = logger;
         _commandFilter = new DcsCommandFilter(logger);
-        _constants = constants ?? DefaultConstants;
         // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
         var isNewStandbyCluster =
             options.Bootstrap.Dcs["standby_cluster"] is JsonObject { Count: > 0 }
@@ -346,23 +329,8 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>
-    /// Reads the settings. Rejects them if <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> fail the check in
-    /// <see cref="SafetyProof"/>.
-    /// </summary>
-    private HaSettingsResult ReadSettings(JsonObject dynamic, LocalConfiguration local)
-    {
-        var reading = HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
-        if (
-            reading is HaSettingsResult.Accepted accepted
-            && SafetyProof.FindViolation(accepted.Settings, _constants) is { } problem
-        )
-        {
-            return new HaSettingsResult.Rejected(problem);
-        }
-
-        return reading;
-    }
+    private HaSettingsResult ReadSettings(JsonObject dynamic, LocalConfiguration local) =>
+        HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
 
     /// <summary>
     /// Logs notices and unsupported or invalid settings. Returns the accepted settings, completed with the validation

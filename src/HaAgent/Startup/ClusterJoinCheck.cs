@@ -15,7 +15,7 @@ namespace HaAgent.Startup;
 internal sealed class ClusterJoinCheck(
     IAgentDcs dcs,
     JoinCheckRunner backendCheck,
-    IPostgresServer postgres,
+    IServerProbe postgres,
     DuplicateNameCheck nameCheck,
     RestService rest,
     StartupContext context

@@ -210,11 +210,10 @@ public class HandoverRuleTests
                             s.With(
                                 new()
                                 {
-                                    Operation = StateOverrides.CopyWith(
-                                        s.Operation!,
-                                        nameof(Switchover.ShutdownCheckpointEnd),
-                                        new Lsn(FinalLsn.Value + 120)
-                                    ),
+                                    Operation = (Switchover)s.Operation! with
+                                    {
+                                        ShutdownCheckpointEnd = new Lsn(FinalLsn.Value + 120),
+                                    },
                                 }
                             )
                         )

@@ -17,8 +17,8 @@ public class BeforeStopScriptTests
     private readonly FakeStoppingServer _server = new(TimeSpan.FromSeconds(1));
     private readonly RecordingScripts _scripts = new();
 
-    private JobSteps Steps =>
-        new(_server, new BeforeStopScript(_server, _scripts, new FixedSettings(SettingsWithScript)), _server.Clock);
+    private ShutdownSteps Steps =>
+        new(_server, _scripts, new FixedSettings(SettingsWithScript), _server.Clock, (_, _) => { }, (_, _) => { });
 
     [Fact]
     public async Task RunsBeforeShutdownAndCannotPreventIt()
@@ -51,7 +51,7 @@ public class BeforeStopScriptTests
     public async Task IsAbandoned_WhenPostgresExits()
     {
         _scripts.OnRun = WaitUntilCanceledAsync;
-        var stopping = Steps.StopAsync(new("shutdown"), _ => { }, CancellationToken.None);
+        var stopping = Steps.StopAsync(new("shutdown"), CancellationToken.None);
         Assert.False(stopping.IsCompleted);
         _server.Exit();
         Assert.IsType<JobResult.Done>(await stopping);
@@ -60,15 +60,13 @@ public class BeforeStopScriptTests
     [Fact]
     public async Task IsSkipped_ForImmediateShutdown()
     {
-        await Steps.StopAsync(new("reinitialize", Immediate: true), _ => { }, CancellationToken.None);
+        await Steps.StopAsync(new("reinitialize", Immediate: true), CancellationToken.None);
         Assert.Empty(_scripts.Commands);
     }
 
     private Task<JobResult> StopAsync(CancellationToken cancellationToken) =>
         Steps.StopForHandoverAsync(
             new(new("b"), ForShutdown: false, IsManualFailover: false, new(99)),
-            _ => { },
-            (_, _) => { },
             cancellationToken
         );
 

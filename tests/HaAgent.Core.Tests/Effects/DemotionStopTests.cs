@@ -1,6 +1,5 @@
+using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
-using HaAgent.Model.Settings;
-using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 
@@ -11,16 +10,15 @@ public class DemotionStopTests
     public async Task ArchivesShutdownCheckpoint_WhenFencedDuringShutdown()
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
-        var beforeStop = new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default));
         using var fencing = new CancellationTokenSource();
 
-        await new JobSteps(server, beforeStop, server.Clock).StopForDemotionAsync(FenceWhileStopping, fencing.Token);
+        await server.CreateSteps(FenceWhileStopping).StopForDemotionAsync(fencing.Token);
 
         Assert.True(server.HasArchivedShutdownCheckpoint);
 
-        void FenceWhileStopping(string phase)
+        void FenceWhileStopping(string description, JobPhase phase)
         {
-            if (phase == "stopping")
+            if (phase == JobPhase.Stopping)
             {
                 fencing.Cancel();
             }

@@ -6,7 +6,6 @@ using HaAgent.Core.Tests.Fakes;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 
@@ -110,7 +109,7 @@ public class HandoverStopTests
                 Given
                     .Primary()
                     .WithJob(ForSwitchover)
-                    .With(view => view with { Job = view.Job! with { Phase = "stopping" } })
+                    .With(view => view with { Job = view.Job! with { Phase = JobPhase.Stopping } })
             )
         );
 
@@ -179,7 +178,7 @@ public class HandoverStopTests
         {
             foreach (var step in Enumerable.Range(1, steps))
             {
-                _server.WaitDescriptions.Enqueue($"step {step}");
+                _server.WaitSamples.Enqueue(new(ShutdownStage.Checkpoint) { WrittenMebibytes = step });
             }
         }
 
@@ -188,15 +187,8 @@ public class HandoverStopTests
         public TimeSpan Elapsed => Instant.Now(_server.Clock) - Given.Now;
 
         public Task<JobResult> StopAsync(JobSpec.StopForHandover stop) =>
-            new JobSteps(
-                _server,
-                new BeforeStopScript(_server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-                _server.Clock
-            ).StopForHandoverAsync(
-                stop,
-                _ => { },
-                (took, waitsFor) => Reports.Add(((int)took.TotalSeconds, waitsFor)),
-                CancellationToken.None
-            );
+            _server
+                .CreateSteps(report: (took, wait) => Reports.Add(((int)took.TotalSeconds, wait.ToString())))
+                .StopForHandoverAsync(stop, CancellationToken.None);
     }
 }

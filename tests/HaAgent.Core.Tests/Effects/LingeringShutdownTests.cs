@@ -1,9 +1,7 @@
 using HaAgent.Core.State.Server;
 using HaAgent.Core.Tests.Fakes;
 using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Runtime.Effects;
 
 namespace HaAgent.Core.Tests.Effects;
 
@@ -23,7 +21,7 @@ public class LingeringShutdownTests
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
         var stop = StopLingering with { WillRejoin = true, MayBlockCommits = mayBlockCommits };
 
-        await CreateSteps(server).StopAsync(stop, _ => { }, CancellationToken.None);
+        await server.CreateSteps().StopAsync(stop, CancellationToken.None);
 
         Assert.Equal([StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromSeconds(seconds), GetElapsed(server));
@@ -34,8 +32,7 @@ public class LingeringShutdownTests
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.FromSeconds(1));
         Assert.IsType<JobResult.Done>(
-            await CreateSteps(server)
-                .StopForRestartAsync(new(Checkpoint: true), _ => { }, (_, _) => { }, CancellationToken.None)
+            await server.CreateSteps().StopForRestartAsync(new(Checkpoint: true), CancellationToken.None)
         );
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromSeconds(6), GetElapsed(server));
@@ -45,9 +42,7 @@ public class LingeringShutdownTests
     public async Task EscalatesToImmediateShutdown_AfterOneMinuteWithoutProgress()
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
-        Assert.IsType<JobResult.Done>(
-            await CreateSteps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None)
-        );
+        Assert.IsType<JobResult.Done>(await server.CreateSteps().StopAsync(StopLingering, CancellationToken.None));
         Assert.Equal([StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromMinutes(1), GetElapsed(server));
     }
@@ -58,19 +53,12 @@ public class LingeringShutdownTests
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
         for (var file = 0; file < 100; file++)
         {
-            server.WaitDescriptions.Enqueue($"archiving {file}");
+            server.WaitSamples.Enqueue(new(ShutdownStage.LastProcesses, Remaining: 100 - file));
         }
 
-        await CreateSteps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None);
+        await server.CreateSteps().StopAsync(StopLingering, CancellationToken.None);
         Assert.Equal(TimeSpan.FromSeconds((101 * 10) + 60), GetElapsed(server));
     }
 
     private static TimeSpan GetElapsed(FakeStoppingServer server) => Instant.Now(server.Clock) - Given.Now;
-
-    private static JobSteps CreateSteps(FakeStoppingServer server) =>
-        new(
-            server,
-            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server.Clock
-        );
 }

@@ -17,12 +17,8 @@ public class PromotionJobTests
     public async Task StopsServerAndFails_WhenReplayIsPaused()
     {
         var server = new FakeStoppingServer(null) { IsPausedStandby = true };
-        var steps = new JobSteps(
-            server,
-            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server.Clock
-        );
-        var result = await steps.PromoteAsync(new(default, Instant.Never), _ => { }, CancellationToken.None);
+        var steps = new PromotionSteps(server, server, server.CreateSteps(), server.Clock, (_, _) => { });
+        var result = await steps.PromoteAsync(new(default, Instant.Never), CancellationToken.None);
         Assert.Contains("replay was paused", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
         Assert.Equal([StopMode.Immediate], server.Signals);
     }
@@ -34,16 +30,8 @@ public class PromotionJobTests
     public async Task DoesNotPromote_WhenSyncStandbyNamesCannotBeSet()
     {
         var server = new FakeStoppingServer(null);
-        var steps = new JobSteps(
-            server,
-            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server.Clock
-        );
-        var result = await steps.PromoteAsync(
-            new(default, Instant.Never, "ANY 1 (a,b)"),
-            _ => { },
-            CancellationToken.None
-        );
+        var steps = new PromotionSteps(server, server, server.CreateSteps(), server.Clock, (_, _) => { });
+        var result = await steps.PromoteAsync(new(default, Instant.Never, "ANY 1 (a,b)"), CancellationToken.None);
         Assert.Equal(new JobResult.Failed("not in effect"), result);
     }
 

@@ -48,6 +48,6 @@ public class StandbyClusterJobTests
 
         time.Run(TimeSpan.FromSeconds(1), () => runner.Start(job));
 
-        Assert.Contains("standby_cluster is set", JobSteps.Describe(ended!), StringComparison.Ordinal);
+        Assert.Contains("standby_cluster is set", JobRunner.Describe(ended!), StringComparison.Ordinal);
     }
 }

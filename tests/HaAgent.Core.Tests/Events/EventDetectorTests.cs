@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Server;
+using HaAgent.Core.Tests.Fakes;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -10,15 +12,16 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests.Events;
 
-public sealed class EventDetectorTests : IEventSink
+public sealed class EventDetectorTests : IEventSink, IDisposable
 {
+    private readonly LogLineRecorder _log = new();
     private readonly EventDetector _detector;
     private readonly List<ClusterEvent> _events = [];
     private readonly List<SharedEvent> _shared = [];
     private ServerStop? _stop;
     private Instant _now = Given.Now;
 
-    public EventDetectorTests() => _detector = new EventDetector(this, "demo");
+    public EventDetectorTests() => _detector = new EventDetector(this, "demo", _log);
 
     [Fact]
     public void RecordsOnlyTheStart_WhileNothingChanges()
@@ -56,7 +59,9 @@ public sealed class EventDetectorTests : IEventSink
         Step(Given.Primary().WithJob(job));
         Assert.Null(_stop);
 
-        Step(Given.Primary().WithJob(job).With(view => view with { Job = view.Job! with { Phase = "stopping" } }));
+        Step(
+            Given.Primary().WithJob(job).With(view => view with { Job = view.Job! with { Phase = JobPhase.Stopping } })
+        );
         var stoppedAt = _now;
         Step(
             Exited(ControlState.ShutDown),
@@ -203,7 +208,7 @@ public sealed class EventDetectorTests : IEventSink
     {
         foreach (var self in (string[])["a", "b"])
         {
-            var detector = new EventDetector(this, "demo");
+            var detector = new EventDetector(this, "demo", _log);
             foreach (var given in (Given[])[Given.Replica(self), Given.Replica(self).WithLeader("c")])
             {
                 var view = given.WithCluster(c =>
@@ -307,6 +312,45 @@ public sealed class EventDetectorTests : IEventSink
         Assert.Equal((EventKinds.MemberLeft, "a"), (_shared.Single().Draft.Kind, _shared[0].Draft.Member));
     }
 
+    [Fact]
+    public void WarnsOnceWhoseLeaseExpired_ThenAboutFailover()
+    {
+        ChangeLeader(LockEndCause.Expired, successor: "b");
+        Assert.Equal(
+            [
+                "Warning 2014: The lease of the leader a has expired or was revoked",
+                "Warning 2017: Failover: this node takes over from a, which lost the leader lock without a handover",
+            ],
+            _log.Lines
+        );
+    }
+
+    [Theory]
+    [InlineData("b")]
+    [InlineData("c")]
+    public void DoesNotWarn_WhenLockIsReleased(string successor)
+    {
+        ChangeLeader(LockEndCause.Released, successor);
+        Assert.Equal(
+            [
+                "Information 2015: The leader a has released the leader lock",
+                $"Information 2018: The leader has changed from a to {successor}",
+            ],
+            _log.Lines
+        );
+    }
+
+    [Fact]
+    public void ReportsNoFailover_WhenSameLeaderReturns()
+    {
+        ChangeLeader(LockEndCause.Expired, successor: "a");
+        Assert.StartsWith("Warning 2014", Assert.Single(_log.Lines), StringComparison.Ordinal);
+    }
+
+    public void Dispose() => _log.Dispose();
+
+    ImmutableArray<EventPhase> IEventSink.LastPromotion => [];
+
     void IEventSink.Record(ClusterEvent entry) => _events.Add(entry);
 
     void IEventSink.Record(SharedEvent change) => _shared.Add(change);
@@ -336,6 +380,15 @@ public sealed class EventDetectorTests : IEventSink
                     },
                 }
             );
+
+    private void ChangeLeader(LockEndCause cause, string successor)
+    {
+        Step(Given.Replica().WithLeader("a"));
+        Step(Given.Replica().WithLeaderLost(cause));
+        Step(Given.Replica().WithLeaderLost(cause));
+        Step(Given.Replica().WithLeader(successor));
+        Step(Given.Replica().WithLeader(successor));
+    }
 
     /// <summary>Runs one iteration, by default one second after the previous one.</summary>
     private void Step(NodeView view, Decision? decision = null, string? problem = null, double seconds = 1)

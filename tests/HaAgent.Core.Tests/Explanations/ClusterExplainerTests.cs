@@ -84,7 +84,9 @@ public class ClusterExplainerTests
             false,
             false,
             new Dictionary<string, long> { ["b"] = 700 },
-            new Dictionary<string, string>()
+            new Dictionary<string, string>(),
+            new(false, false, false),
+            []
         );
         var survey = Healthy().Behind("c", 900).WithReport("a", report => report with { Knowledge = knowledge });
         Assert.Equal(700, ClusterExplainer.Explain(survey).BytesAtRisk);
@@ -253,13 +255,13 @@ public class ClusterExplainerTests
     [InlineData("7")]
     [InlineData("{}")]
     [InlineData(
-        """{"failed_conditions":[null],"commits_locally":false,"is_loop_stalled":false,"unconfirmed_bytes":{},"members":{}}"""
+        """{"failed_conditions":[null],"commits_locally":false,"is_loop_stalled":false,"routing":{"pauses_poolers":false,"pushes_to_ha_proxy":false,"has_floating_ip":false},"stalled_standbys":[],"unconfirmed_bytes":{},"members":{}}"""
     )]
     [InlineData(
-        """{"failed_conditions":null,"commits_locally":false,"is_loop_stalled":false,"unconfirmed_bytes":{},"members":{}}"""
+        """{"failed_conditions":null,"commits_locally":false,"is_loop_stalled":false,"routing":{"pauses_poolers":false,"pushes_to_ha_proxy":false,"has_floating_ip":false},"stalled_standbys":[],"unconfirmed_bytes":{},"members":{}}"""
     )]
     [InlineData(
-        """{"failed_conditions":[],"commits_locally":false,"is_loop_stalled":false,"unconfirmed_bytes":null,"members":{}}"""
+        """{"failed_conditions":[],"commits_locally":false,"is_loop_stalled":false,"routing":{"pauses_poolers":false,"pushes_to_ha_proxy":false,"has_floating_ip":false},"stalled_standbys":[],"unconfirmed_bytes":null,"members":{}}"""
     )]
     public void IgnoresMalformedKnowledge(string section) =>
         Assert.True(

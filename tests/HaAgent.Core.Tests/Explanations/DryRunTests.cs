@@ -177,8 +177,12 @@ public class DryRunTests
         var progress = WalSenderProgress
             .None.WithProbe(sql with { QueriedAt = sql.QueriedAt - TimeSpan.FromSeconds(10) })
             .WithProbe(sql);
-        view = view with { Postgres = view.Postgres with { Sql = sql } };
-        var knowledge = LocalKnowledge.From(view, isLoopStalled: false, progress);
+        view = view with
+        {
+            Postgres = view.Postgres with { Sql = sql },
+            State = view.State with { WalSenders = progress },
+        };
+        var knowledge = LocalKnowledge.From(view, isLoopStalled: false);
         var caughtUp = Healthy().WithReport("a", report => report with { Knowledge = knowledge });
 
         AssertFails(caughtUp.Behind("b", 100), Switchover("b"), "b is connected, but has stopped receiving WAL");

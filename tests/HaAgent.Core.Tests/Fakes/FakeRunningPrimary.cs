@@ -64,8 +64,6 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
         CancellationToken cancellationToken
     ) => Task.FromResult(new StartResult(StartOutcome.Failed, "stays down"));
 
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-
     public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
         Task.FromResult(StoppedAt is not null);
 
@@ -75,7 +73,7 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
         CancellationToken cancellationToken
     ) => throw Unexpected();
 
-    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+    public Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
         throw Unexpected();
 
     public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken) => throw Unexpected();
@@ -146,6 +144,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
     public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

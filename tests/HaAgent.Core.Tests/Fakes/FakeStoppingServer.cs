@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Effects;
 using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Core.Tests.Fakes;
 
 /// <summary>A fake server for shutdown tests.</summary>
 /// <param name="shutsDownAfter">How long a fast shutdown takes; null if it never finishes.</param>
-internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresServer
+internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IServerLifecycle, IServerReplication
 {
     private Instant _stopStartedAt = Instant.Never;
     private readonly TaskCompletionSource<bool> _exit = new();
@@ -35,6 +36,17 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     }
 
     private Instant Now => Instant.Now(Clock);
+
+    /// <summary>Returns the steps that stop this server, without a <c>before_stop</c> script.</summary>
+    public ShutdownSteps CreateSteps(PhaseReporter? setPhase = null, Action<TimeSpan, ShutdownWait>? report = null) =>
+        new(
+            this,
+            new RecordingScripts(),
+            new FixedSettings(HaSettings.Default),
+            Clock,
+            setPhase ?? ((_, _) => { }),
+            report ?? ((_, _) => { })
+        );
 
     public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
 
@@ -91,11 +103,11 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
         return Task.FromResult(states.Contains(ControlState.ShutDown) && downAt <= Now);
     }
 
-    /// <summary>The successive descriptions of what the shutdown is waiting for. The last one repeats.</summary>
-    public Queue<string> WaitDescriptions { get; } = new(["the shutdown checkpoint"]);
+    /// <summary>The successive samples of what the shutdown is waiting for. The last one repeats.</summary>
+    public Queue<ShutdownWait> WaitSamples { get; } = new([new(ShutdownStage.Checkpoint)]);
 
-    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
-        Task.FromResult(WaitDescriptions.Count > 1 ? WaitDescriptions.Dequeue() : WaitDescriptions.Peek());
+    public Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.FromResult(WaitSamples.Count > 1 ? WaitSamples.Dequeue() : WaitSamples.Peek());
 
     /// <summary>Whether all hung WAL senders were terminated, including the last one.</summary>
     public bool HasTerminatedWalSenders { get; private set; }
@@ -125,13 +137,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-
     public void RequestProbe() { }
-
-    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<StartResult> StartAsync(
         StartPlan plan,
@@ -146,52 +152,15 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
         IsPausedStandby ? Task.FromResult(StepResult.Ok(TimeSpan.Zero)) : throw Unexpected();
 
-    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
         throw Unexpected();
 
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
     public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
         Task.FromResult(StepResult.Failed("not in effect"));
 
-    public Task<LeaderSlots> QueryLeaderSlotsAsync(
-        Upstream leader,
-        string physicalSlot,
-        ImmutableArray<PermanentSlot> slots,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
-    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> CopySlotsAsync(
-        Upstream leader,
-        ImmutableArray<PermanentSlot> slots,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
     public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.FromResult<WriteProbeResult>(default);
-
-    public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
@@ -201,15 +170,9 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
-        throw Unexpected();
 
     private void AdvanceTo(Instant instant) => Clock.Advance(Instant.Max(Now, instant) - Now);
 

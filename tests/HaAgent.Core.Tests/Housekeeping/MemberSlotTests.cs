@@ -6,6 +6,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
@@ -137,10 +138,10 @@ public class MemberSlotTests
         var former = Given
             .Replica()
             .WithState(s => s.With(new() { RetainedSlots = s.Housekeeping.RetainedSlots.AddRange(names) }));
-        Assert.Empty(SlotsTask.GetRetainedSlots(former));
+        Assert.Empty(SlotPlanner.GetRetainedSlots(former));
         Assert.Equal(
             ["a", "b", "c", "gone"],
-            SlotsTask
+            SlotPlanner
                 .GetRetainedSlots(
                     Given
                         .Primary()
@@ -154,7 +155,7 @@ public class MemberSlotTests
     public void TakesOverRetainedSlots_OnNewLeader() =>
         Assert.Equal(
             ["a", "b", "c", "gone"],
-            SlotsTask
+            SlotPlanner
                 .GetRetainedSlots(
                     Given.Primary().WithCluster(c => c with { Status = c.Status with { RetainSlots = ["gone"] } })
                 )
@@ -207,15 +208,13 @@ public class MemberSlotTests
         );
         SlotReading[] present = [Slot("a"), Slot("c"), Slot("barman")]; // barman is not managed by the agent
         var replica = Given.Replica().WithDcsUnavailable().WithSlots(present);
-        Assert.Null(SlotsTask.GetIfDue(replica));
+        Assert.Empty(SlotPlanner.GetDueChanges(replica));
         Assert.Equal(
             [new SlotChange.Advance("a", Given.DefaultLsn), new SlotChange.Advance("c", new(0x4000000))],
-            Assert
-                .IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(replica.WithState(s => s.Apply(positions))))
-                .Changes
+            SlotPlanner.GetDueChanges(replica.WithState(s => s.Apply(positions)))
         );
-        Assert.Null(
-            SlotsTask.GetIfDue(
+        Assert.Empty(
+            SlotPlanner.GetDueChanges(
                 replica.Copy().WithSlots(Slot("a") with { Active = true }, Slot("c") with { HasXmin = true })
             )
         );
@@ -227,7 +226,7 @@ public class MemberSlotTests
             .WithoutLeader()
             .WithSlots(present)
             .WithState(s => s.Apply(new PromiseGiven(promise)).Apply(positions));
-        Assert.Equal(2, Assert.IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(witness)).Changes.Length);
+        Assert.Equal(2, SlotPlanner.GetDueChanges(witness).Length);
     }
 
     [Fact]
@@ -235,7 +234,7 @@ public class MemberSlotTests
     {
         var view = Given
             .Primary()
-            .WithState(s => s.With(new() { RetainedSlots = SlotsTask.GetRetainedSlots(Given.Primary()) }))
+            .WithState(s => s.With(new() { RetainedSlots = SlotPlanner.GetRetainedSlots(Given.Primary()) }))
             .WithSlots(Slot("b"), Slot("c"));
         var written = Assert.IsType<HousekeepingTask.WriteStatus>(StatusRecordTask.GetIfDue(view));
         Assert.Equal(
@@ -284,6 +283,6 @@ public class MemberSlotTests
     private static IEnumerable<SlotChange> GetChanges(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().WithSlots(present);
-        return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
+        return SlotPlanner.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 }

@@ -4,6 +4,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
@@ -244,7 +245,7 @@ public class PermanentSlotTests
     private static IEnumerable<SlotChange> GetChanges(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().WithSlots(present);
-        return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
+        return SlotPlanner.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 
     /// <summary>Returns the changes that are planned for the logical slots.</summary>

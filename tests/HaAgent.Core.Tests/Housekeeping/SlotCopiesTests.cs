@@ -3,6 +3,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
 namespace HaAgent.Core.Tests.Housekeeping;

@@ -1,5 +1,5 @@
 using HaAgent.Model.Server;
-using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 

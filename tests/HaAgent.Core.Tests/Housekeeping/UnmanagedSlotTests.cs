@@ -1,6 +1,7 @@
 using HaAgent.Core.Node;
 using HaAgent.Model.Server;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
@@ -81,7 +82,7 @@ public class UnmanagedSlotTests
         view = Observe(view with { At = at, Postgres = view.Postgres with { Sql = sql } });
         return (
             NodeProblem.Describe(view)?.Contains("cdc", StringComparison.Ordinal) == true,
-            SlotsTask.GetChanges(view, sql, view.Cluster!).Contains(new SlotChange.Drop("cdc"))
+            SlotPlanner.GetChanges(view, sql, view.Cluster!).Contains(new SlotChange.Drop("cdc"))
         );
     }
 }

@@ -31,10 +31,10 @@ public class FaultBarrierTests
     [Theory]
     [InlineData(nameof(IDcs.WriteMemberAsync), Config)]
     [InlineData(nameof(IDcs.WriteAsync), Config)]
-    [InlineData(nameof(IPostgresServer.ApplyAsync), Config)]
-    [InlineData(nameof(IPostgresServer.ChangeSlotsAsync), """{"slots":{"kept":{"type":"physical"}}}""")]
+    [InlineData(nameof(IServerReplication.ApplyAsync), Config)]
+    [InlineData(nameof(IServerSlots.ChangeSlotsAsync), """{"slots":{"kept":{"type":"physical"}}}""")]
     [InlineData(
-        nameof(IPostgresServer.ChangeSlotsAsync),
+        nameof(IServerSlots.ChangeSlotsAsync),
         """{"slots":{"kept":{"type":"logical","database":"postgres","plugin":"pgoutput"}}}"""
     )]
     [InlineData(nameof(INodeRecordFile.SaveAsync), Config)]
@@ -81,7 +81,7 @@ public class FaultBarrierTests
     public void WritesMemberRecord_WhenEarlierTaskThrows()
     {
         using var node = new VirtualNode(Config);
-        node.Faults.Throw(nameof(IPostgresServer.ApplyAsync));
+        node.Faults.Throw(nameof(IServerReplication.ApplyAsync));
 
         node.Start();
 
@@ -140,7 +140,7 @@ public class FaultBarrierTests
     public void KeepsPrimary_WhenJobThrows()
     {
         using var node = new VirtualNode(Config).StartAsLeader();
-        node.Faults.Throw(nameof(IPostgresServer.CheckpointAsync));
+        node.Faults.Throw(nameof(IServerLifecycle.CheckpointAsync));
 
         node.Time.Run(TenMinutes, () => node.Requests.TryEnqueue(new OperatorRequest.Restart(new(), Timeout: null)));
 

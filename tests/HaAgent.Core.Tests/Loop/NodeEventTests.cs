@@ -7,7 +7,7 @@ namespace HaAgent.Core.Tests.Loop;
 public class NodeEventTests
 {
     public static TheoryData<Type> All =>
-        [.. typeof(NodeEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
+        [.. typeof(NodeState).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
 
     /// <summary>An unhandled event type would crash the agent of a primary.</summary>
     [Theory]

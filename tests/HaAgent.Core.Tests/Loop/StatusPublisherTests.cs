@@ -18,7 +18,7 @@ public class StatusPublisherTests
             _statusCache,
             new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null),
             new(NullLogger.Instance),
-            new(),
+            new(events: null),
             new(TimeProvider.System, NullLogger.Instance),
             TimeProvider.System
         );

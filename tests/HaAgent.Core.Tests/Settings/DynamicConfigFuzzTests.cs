@@ -10,6 +10,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Slots;
 
 namespace HaAgent.Core.Tests.Settings;
 
@@ -126,7 +127,7 @@ public class DynamicConfigFuzzTests
         Assert.NotEmpty(
             ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.At, view.Settings.Pause)
         );
-        _ = SlotsTask.GetRetainedSlots(view);
+        _ = SlotPlanner.GetRetainedSlots(view);
         _ = HousekeepingPlanner.GetDueTasks(view, identity);
         Assert.NotNull(JsonNode.Parse(MemberRecordTask.BuildJson(view, identity)));
     }

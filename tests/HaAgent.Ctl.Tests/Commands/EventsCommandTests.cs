@@ -143,6 +143,8 @@ public class EventsCommandTests
         $$"""
             {"state": "running", "patroni": {"name": "n0"}, "haagent": {},
              "why": {"failed_conditions": [], "commits_locally": false, "is_loop_stalled": false,
+                     "routing": {"pauses_poolers": false, "pushes_to_ha_proxy": false, "has_floating_ip": false},
+                     "stalled_standbys": [],
                      "unconfirmed_bytes": {}, "members": {{members.ToJsonString()}} } }
             """;
 

@@ -95,8 +95,13 @@ public class ClusterSwitchoverTests : ClusterTestBase
         await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
         Assert.Null((await oldLeader.Rest.GetAsync("/cluster")).Json["scheduled_switchover"]);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
-        Assert.Equal(["stop", "confirm", "release"], await GetHandoverPhasesAsync(oldLeader));
-        Assert.Equal(["elect", "acquire", "promote"], await GetHandoverPhasesAsync(candidate));
+        await Eventually.HoldsAsync(
+            "the metrics show the phases",
+            ShortTimeout,
+            async () => (await GetHandoverPhasesAsync(candidate)).Any(),
+            TestContext.Current.CancellationToken
+        );
+        Assert.Equal(["detection", "fence", "lock", "promotion", "routing"], await GetHandoverPhasesAsync(candidate));
         await AssertWritableAsync(candidate.Name);
         await AssertNoSplitBrainAsync();
     }

@@ -63,13 +63,15 @@ public class BackendTitleTests
         "postgres: demo: walsender r x streaming 0/1"
     )]
     public void DescribesWhatShutdownWaitsFor(string expected, ControlState? state, params string[] titles) =>
-        Assert.Equal(expected, ShutdownBlocker.Describe(titles, "demo", state));
+        Assert.Equal(expected, ShutdownBlocker.Find(titles, "demo", state).ToString());
 
     [Fact]
     public void ReportsUnarchivedSegments_WhenArchiverTitleNamesNoSegment() =>
         Assert.Equal(
             "its last processes to exit; WAL files still to be archived: 7",
-            ShutdownBlocker.Describe(["postgres: demo: archiver"], "demo", ControlState.ShutDown, unarchivedSegments: 7)
+            ShutdownBlocker
+                .Find(["postgres: demo: archiver"], "demo", ControlState.ShutDown, unarchivedSegments: 7)
+                .ToString()
         );
 
     [Theory]

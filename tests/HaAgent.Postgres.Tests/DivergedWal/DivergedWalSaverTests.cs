@@ -222,8 +222,8 @@ public partial class DivergedWalSaverTests
     private static void AssertLogged(TestServer server, string text) =>
         Assert.Contains(text, server.Log.ToString(), StringComparison.Ordinal);
 
-    private static JobSteps CreateJobSteps(TestServer server) =>
-        new(server.Server, beforeStop: null!, TestServer.Clock);
+    private static DataDirectorySteps CreateJobSteps(TestServer server) =>
+        new(server.Server, server.Server, (_, _) => { });
 
     private static string GetSaveRoot(TestServer server) => server.Options.DataDirectory + ".haagent-diverged-wal";
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
-using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 
@@ -71,9 +70,9 @@ public class PausedReplayTests
         await a.StopAsync();
 
         // This job performs no clean stop, so it needs no before_stop hook.
-        var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock);
+        var steps = b.CreatePromotionSteps();
         var halted = Assert.IsType<JobResult.Failed>(
-            await steps.PromoteAsync(new(default, TestServer.DeadlineIn(30)), _ => { }, TestServer.Cancellation)
+            await steps.PromoteAsync(new(default, TestServer.DeadlineIn(30)), TestServer.Cancellation)
         );
         Assert.Contains("replay was paused", halted.Detail, StringComparison.Ordinal);
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
@@ -81,7 +80,7 @@ public class PausedReplayTests
         await b.StartAsync(asPrimary: false);
         Assert.Equal("120", await b.QueryAsync("SHOW max_connections"));
         Assert.IsType<JobResult.Done>(
-            await steps.PromoteAsync(new(default, TestServer.DeadlineIn(30)), _ => { }, TestServer.Cancellation)
+            await steps.PromoteAsync(new(default, TestServer.DeadlineIn(30)), TestServer.Cancellation)
         );
         Assert.False((await b.ProbeAsync()).InRecovery);
     }

@@ -72,7 +72,7 @@ public class PrimaryShutdownTests
                 TestServer.Cancellation
             )
         );
-        var (before, first) = (await DescribeWaitAsync(), ListReadySegments()[0]);
+        var (before, first) = (await GetWaitAsync(), ListReadySegments()[0]);
 
         await File.WriteAllTextAsync(
             Path.Combine(a.Options.DataDirectory, $"let-go-{first}"),
@@ -81,20 +81,20 @@ public class PrimaryShutdownTests
         );
 
         await Eventually.HoldsAsync(
-            "the text has changed",
+            "the shutdown shows progress",
             TestServer.WaitTimeout,
-            async () => await DescribeWaitAsync() != before,
+            async () => await GetWaitAsync() != before,
             TestServer.Cancellation
         );
         Assert.Contains(
             $"still to be archived: {ListReadySegments().Count}",
-            await DescribeWaitAsync(),
+            (await GetWaitAsync()).ToString(),
             StringComparison.Ordinal
         );
         a.Server.Kill();
 
-        Task<string> DescribeWaitAsync() =>
-            a.Server.DescribeShutdownWaitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation);
+        Task<ShutdownWait> GetWaitAsync() =>
+            a.Server.GetShutdownWaitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation);
 
         List<string> ListReadySegments() =>
             [
@@ -130,9 +130,9 @@ public class PrimaryShutdownTests
                 "the server is waiting only for the replica",
                 TestServer.WaitTimeout,
                 async () =>
-                    (
-                        await a.Server.DescribeShutdownWaitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation)
-                    ).Contains("still sending", StringComparison.Ordinal),
+                    (await a.Server.GetShutdownWaitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation))
+                        .ToString()
+                        .Contains("still sending", StringComparison.Ordinal),
                 TestServer.Cancellation
             );
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
-using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
@@ -110,10 +109,9 @@ public class SyncStandbyNamesUpdaterTests
         // The placeholder replaces the value in the files copied from the primary.
         Assert.Equal(SyncStandbyNamesSyntax.Placeholder, await b.QueryAsync(ShowNames));
         await b.QueryAsync("ALTER SYSTEM SET synchronous_standby_names = ''");
-        var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock);
+        var steps = b.CreatePromotionSteps();
         var promoted = await steps.PromoteAsync(
             new(default, TestServer.DeadlineIn(30), "ANY 1 (a,c)"),
-            _ => { },
             TestServer.Cancellation
         );
         Assert.IsType<JobResult.Done>(promoted);

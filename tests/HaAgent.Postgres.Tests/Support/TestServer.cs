@@ -6,6 +6,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
+using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 using Microsoft.Extensions.Logging;
@@ -263,6 +264,13 @@ internal sealed class TestServer : IAsyncDisposable
 
     public async Task<SqlReading.Answered> ProbeAsync() =>
         Assert.IsType<SqlReading.Answered>((await Server.ProbeAsync(DeadlineIn(5), TestServer.Cancellation)).Sql);
+
+    /// <summary>Returns the agent's steps for promoting this server, which need no scripts or settings.</summary>
+    internal PromotionSteps CreatePromotionSteps()
+    {
+        var shutdown = new ShutdownSteps(Server, scripts: null!, settings: null!, Clock, (_, _) => { }, (_, _) => { });
+        return new(Server, Server, shutdown, Clock, (_, _) => { });
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -76,8 +76,8 @@ public class SimShutdownTests
         );
         Assert.IsType<SqlReading.Rejecting>(reading.Sql);
         Assert.Equal(
-            "the shutdown checkpoint",
-            cluster.Await(adapter.DescribeShutdownWaitAsync(InOneSecond(cluster), SimPostgresFixture.NoCancellation))
+            new ShutdownWait(ShutdownStage.Checkpoint),
+            cluster.Await(adapter.GetShutdownWaitAsync(InOneSecond(cluster), SimPostgresFixture.NoCancellation))
         );
     }
 

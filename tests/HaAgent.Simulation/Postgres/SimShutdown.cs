@@ -28,7 +28,7 @@ internal sealed class SimShutdown(SimServerInstance instance)
     public void MarkRequested() => IsRequested = true;
 
     /// <summary>A description of what the shutdown is waiting for.</summary>
-    public string WaitReason { get; private set; } = "the remaining processes to exit";
+    public ShutdownWait WaitReason { get; private set; } = new(ShutdownStage.LastProcesses);
 
     private SimPostgresServer Server => instance.Server;
 
@@ -55,11 +55,11 @@ internal sealed class SimShutdown(SimServerInstance instance)
                 instance.HasClients = false;
                 break;
             case StopMode.Fast:
-                WaitReason = "client backends to exit";
+                WaitReason = new(ShutdownStage.Clients);
                 instance.Schedule(Server.Faults.NextBackendExitTime(), OnClientsExited);
                 break;
             case StopMode.Smart when isFirstRequest:
-                WaitReason = "client backends to exit";
+                WaitReason = new(ShutdownStage.Clients);
                 WaitForClients();
                 break;
         }
@@ -104,13 +104,13 @@ internal sealed class SimShutdown(SimServerInstance instance)
         instance.Transactions.EndSessions();
         if (instance.Receiver.IsHung)
         {
-            WaitReason = "the walreceiver to exit";
+            WaitReason = new(ShutdownStage.LastProcesses, Processes: "walreceiver");
             Server.RaiseChanged();
             return;
         }
 
         instance.Receiver.Stop();
-        WaitReason = "the shutdown checkpoint";
+        WaitReason = new(ShutdownStage.Checkpoint);
         Server.RaiseChanged();
         if (!instance.IsInRecovery)
         {
@@ -170,7 +170,7 @@ internal sealed class SimShutdown(SimServerInstance instance)
     {
         Directory.State = state;
         Server.Log($"is down at {Directory.Branch}:{Directory.Checkpoint!.At} ({state})");
-        WaitReason = "walsenders to send the remaining WAL";
+        WaitReason = new(ShutdownStage.LastProcesses, Processes: "walsender");
         _isWaitingForSenders = true;
         ExitIfSendersAreDone();
     }

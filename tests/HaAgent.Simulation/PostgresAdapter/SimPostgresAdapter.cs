@@ -207,7 +207,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         }
     }
 
-    public async Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken)
+    public async Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken)
     {
         await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
         if (_context.Server.Faults.IsDiskHung)
@@ -218,8 +218,8 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         }
 
         return _context.Server.Faults.IsDiskHung
-            ? "the disk of the data directory, which does not respond"
-            : _context.MonitoredInstance?.Shutdown.WaitReason ?? "the remaining processes to exit";
+            ? new(ShutdownStage.DiskHung)
+            : _context.MonitoredInstance?.Shutdown.WaitReason ?? new(ShutdownStage.LastProcesses);
     }
 
     public async Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken)
@@ -423,6 +423,9 @@ internal sealed class SimPostgresAdapter : IPostgresServer
             )
         );
 
+    public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) =>
+        ResumeReplayAsync(cancellationToken);
+
     public async Task WakeRecoveryAsync(CancellationToken cancellationToken)
     {
         await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
@@ -472,8 +475,6 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         _rejoinJobs.ReadHistoryAsync(timeline);
-
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private async Task<ApplyResult> ApplyNowAsync(ApplyPlan plan, CancellationToken cancellationToken)
     {

@@ -2,6 +2,7 @@ using System.Text.Json;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Server;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Server;
 using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Checkers;

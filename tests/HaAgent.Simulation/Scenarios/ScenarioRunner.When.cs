@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Etcdserverpb;
+using HaAgent.Core.State.Server;
 using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
@@ -120,7 +121,7 @@ internal sealed partial class ScenarioRunner
             runner.OnIteration(
                 runner.GetNode(groups[2].Value),
                 "began to shut down",
-                status => status.View?.Job is { Phase: "stopping" },
+                status => status.View?.Job is { Phase: JobPhase.Stopping },
                 _ => runner.RunWhen(groups[1].Value)
             )
         ),

@@ -18,6 +18,7 @@ using HaAgent.Rest.Metrics;
 using HaAgent.Rest.Status;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Slots;
 using HaAgent.Runtime.Status;
 using HaAgent.Runtime.Sync;
 using HaAgent.Tests.Support;
@@ -190,7 +191,7 @@ internal sealed class NodeWithRecords
     {
         var publishedStatus = new StatusCache();
         var (clock, log) = (TimeProvider.System, NullLogger.Instance);
-        new StatusPublisher(publishedStatus, _identity, new(log), new(), new(clock, log), clock).Publish(
+        new StatusPublisher(publishedStatus, _identity, new(log), new(events: null), new(clock, log), clock).Publish(
             View,
             Decider.Decide(View),
             _now
@@ -215,7 +216,7 @@ internal sealed class NodeWithRecords
         var dcs = new DcsReading.Available(Cluster, _now);
         var server = _stopped ?? ReadServer();
         var view = new NodeView(Self, _now, dcs, server, _settings, _state, null, [], 0) { Utc = Today, IsTick = true };
-        _state = _state.Apply(new Observed(view)).Apply(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
+        _state = _state.Apply(new Observed(view)).Apply(new SlotsRetained(SlotPlanner.GetRetainedSlots(view)));
         View = view with { State = _state };
         _reporter.Report(Cluster);
         var decision = Decider.Decide(View).Decision;

@@ -1,12 +1,10 @@
-using System.Collections.Immutable;
 using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Tests.Support;
 
 /// <summary>A fake PostgreSQL server that supports only the probe, and can simulate a hang.</summary>
-internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
+internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IServerWal
 {
     private int _running;
     private ulong _flushed = 0x4000000;
@@ -62,107 +60,11 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
         }
     }
 
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-
-    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StartResult> StartAsync(
-        StartPlan plan,
-        Instant deadline,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
-    public void RequestFastShutdown(Instant deadline) => throw Unexpected();
-
-    public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public bool Signal(StopMode mode) => throw Unexpected();
-
-    public void Kill() => throw Unexpected();
-
-    public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<bool> WaitForControlStateAsync(
-        ImmutableArray<ControlState> states,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
-    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<LeaderSlots> QueryLeaderSlotsAsync(
-        Upstream leader,
-        string physicalSlot,
-        ImmutableArray<PermanentSlot> slots,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
-    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
-        throw Unexpected();
-
-    public Task<StepResult> CopySlotsAsync(
-        Upstream leader,
-        ImmutableArray<PermanentSlot> slots,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
     public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => Task.FromResult<WriteProbeResult>(default);
-
-    public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
     public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) => throw Unexpected();
-
-    public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
-
-    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
-
-    public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
         throw Unexpected();

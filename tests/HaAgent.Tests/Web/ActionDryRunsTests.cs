@@ -22,7 +22,8 @@ public class ActionDryRunsTests
                 false,
                 new Dictionary<string, long>(),
                 new Dictionary<string, string>(),
-                routing
+                routing,
+                []
             ),
         };
 

@@ -118,7 +118,7 @@ internal static class ElectionRules
     private static Decision? WaitIfPaused(NodeView view) =>
         view.IsPaused() && !view.IsRequestedCandidate() ? new Wait(ReasonId.PauseReplica) : null;
 
-    private static Decision? WaitIfIneligible(NodeView view)
+    internal static Decision? WaitIfIneligible(NodeView view)
     {
         if (Eligibility.CheckCandidacy(view) is not { } reason)
         {
@@ -130,7 +130,7 @@ internal static class ElectionRules
         return new Wait(reason, hasDeadline ? reason.Facts.Deadline : null);
     }
 
-    private static Decision? WaitIfDataIsOutdated(NodeView view)
+    internal static Decision? WaitIfDataIsOutdated(NodeView view)
     {
         if (Eligibility.IsManualFailoverCandidate(view))
         {
@@ -223,7 +223,7 @@ internal static class ElectionRules
         return request.Leader == view.Self ? null : Acquire(view, ReasonId.AcquiringAsBestCandidate);
     }
 
-    private static Decision? CollectPeerPositions(NodeView view)
+    internal static Decision? CollectPeerPositions(NodeView view)
     {
         // Positions reported before the leader was lost are stale: the peers were still receiving WAL.
         if (Candidates.HaveAllBeenPolled(view, view.State.Dcs.Loss?.At ?? default))
@@ -236,7 +236,7 @@ internal static class ElectionRules
             : new Wait(ReasonId.WaitingForPeers, Candidates.GetNextCheckTime(view));
     }
 
-    private static Decision? WaitForReclaim(NodeView view)
+    internal static Decision? WaitForReclaim(NodeView view)
     {
         // The wait gives the last leader time to reclaim the lock. If this node was that leader, skip the wait once
         // every other member has reported that it is not a primary.
@@ -249,7 +249,7 @@ internal static class ElectionRules
         return LockReclaim.WaitForPrimary(view);
     }
 
-    private static Decision? WaitIfPreviousPrimaryRuns(NodeView view)
+    internal static Decision? WaitIfPreviousPrimaryRuns(NodeView view)
     {
         var response = Candidates.GetReading(view, view.State.Dcs.Loss?.Leader ?? NodeName.None)?.Response;
         var isServerQueryPending =
@@ -329,7 +329,7 @@ internal static class ElectionRules
             : new Wait(new Reason(ReasonId.PeerIsHealthier, new Facts { Node = healthy[0] }), GetRecheckTime(view));
     }
 
-    private static Decision? YieldToBetterCandidate(NodeView view)
+    internal static Decision? YieldToBetterCandidate(NodeView view)
     {
         var ranking = RankCandidates(view);
         if (ranking.Verdict == CandidateRanking.RankingVerdict.Healthiest)

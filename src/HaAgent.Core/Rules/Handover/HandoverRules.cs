@@ -138,7 +138,10 @@ internal static class HandoverRules
         // If the agent is exiting, the server will not be restarted, so let its WAL senders finish. Otherwise stop the
         // server immediately, so that it can be started as primary again.
         return WillAgentExit(view, handover)
-            ? new StartJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true), ReasonId.WaitingForServerExit)
+            ? new StartJob(
+                new JobSpec.Stop("shutdown", IsCheckpointComplete: true) { Purpose = JobPurpose.AgentExit },
+                ReasonId.WaitingForServerExit
+            )
             : new StartJob(
                 new JobSpec.Stop("switchover: demote", Immediate: true),
                 ReasonId.HandoverStoppingImmediately

@@ -133,7 +133,7 @@ internal static class SwitchoverRules
         return Candidates.PollIfStale(view, GetCandidates(view, request), since, ReasonId.SwitchoverPollingCandidates);
     }
 
-    private static Decision? ClearIfNoCandidate(NodeView view)
+    internal static Decision? ClearIfNoCandidate(NodeView view)
     {
         if (GetDueRequest(view) is not { } request || GetHealthyCandidates(view, request).Length > 0)
         {

@@ -25,7 +25,13 @@ internal static class JobDecisions
     /// The decision to start the server, or what to do instead if a condition is not met. In a standby cluster, the
     /// checks are skipped and the server is started as a standby.
     /// </returns>
-    public static Decision StartPrimary(NodeView view, TimeSpan timeout, string label, Reason reason)
+    public static Decision StartPrimary(
+        NodeView view,
+        TimeSpan timeout,
+        string label,
+        Reason reason,
+        JobPurpose purpose = JobPurpose.Other
+    )
     {
         if (view.Settings.Standby is not null)
         {
@@ -54,7 +60,10 @@ internal static class JobDecisions
                 label,
                 view.GetExpectedDirectory(),
                 SyncPolicy.GetStandbyNamesForRestart(view)
-            ),
+            )
+            {
+                Purpose = purpose,
+            },
             reason
         );
     }

@@ -40,7 +40,8 @@ internal static class ReinitializationRules
         }
 
         var reason = new Reason(ReasonId.ReinitStopping, new Facts { Node = view.LeaderName() });
-        return new StartJob(new JobSpec.Stop(JobSpec.Reinitialize, Immediate: true), reason);
+        var stop = new JobSpec.Stop(JobSpec.Reinitialize, Immediate: true) { Purpose = JobPurpose.Reinitialization };
+        return new StartJob(stop, reason);
     }
 
     private static Decision? RemoveDataDirectory(NodeView view)

@@ -61,7 +61,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
             JobEnded
             {
                 Job: JobSpec.Discard { Reason: DiscardReason.Requested }
-                    or JobSpec.Stop { Description: JobSpec.Reinitialize },
+                    or JobSpec.Stop { Purpose: JobPurpose.Reinitialization },
                 Result: not JobResult.Done
             } => null,
             _ => this,

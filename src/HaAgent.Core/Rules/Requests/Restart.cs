@@ -19,13 +19,13 @@ namespace HaAgent.Core.Rules.Requests;
 public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
 {
     /// <summary>Whether the server has stopped, so that only the start remains.</summary>
-    public bool IsStopped { get; private init; }
+    public bool IsStopped { get; internal init; }
 
     /// <summary>The PID of the postmaster to stop, or 0 if none was running.</summary>
-    public int Pid { get; private init; }
+    public int Pid { get; internal init; }
 
     /// <summary>The result, or null while the restart is in progress.</summary>
-    public RestartOutcome? Outcome { get; private init; }
+    public RestartOutcome? Outcome { get; internal init; }
 
     public override string Label => JobSpec.Restart;
 
@@ -36,7 +36,9 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
     public override bool IsFinished => Outcome is not null;
 
     public override PostgresState? GetPublishedState(NodeView view) =>
-        !view.IsRunning() || view.Job is { Label: JobSpec.Restart } ? PostgresState.Restarting : null;
+        !view.IsRunning() || view.Job?.Spec is JobSpec.StopForRestart or { Purpose: JobPurpose.Restart }
+            ? PostgresState.Restarting
+            : null;
 
     /// <summary>Creates the operation for an admitted request, or for a scheduled restart that is due.</summary>
     public static Restart Create(NodeView view, long requestId, TimeSpan? timeout)

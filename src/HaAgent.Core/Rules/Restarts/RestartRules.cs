@@ -63,7 +63,8 @@ internal static class RestartRules
                 view,
                 JobDecisions.GetStartTimeout(view),
                 JobSpec.Restart,
-                ReasonId.RestartStarting
+                ReasonId.RestartStarting,
+                JobPurpose.Restart
             );
         }
 
@@ -75,7 +76,10 @@ internal static class RestartRules
         }
 
         return new StartJob(
-            new JobSpec.StartReplica(view.GetUpstream(), JobDecisions.GetStartTimeout(view), JobSpec.Restart),
+            new JobSpec.StartReplica(view.GetUpstream(), JobDecisions.GetStartTimeout(view), JobSpec.Restart)
+            {
+                Purpose = JobPurpose.Restart,
+            },
             ReasonId.RestartStarting
         );
     }

@@ -102,7 +102,7 @@ internal static class PreconditionRules
         return new ReleaseLock(finalPosition, view.Settings.Ttl, reason);
     }
 
-    private static Decision? WaitForGuard(NodeView view)
+    internal static Decision? WaitForGuard(NodeView view)
     {
         if (view.Settings.Standby is not null || view.Guard.MissingSince is null || IsHandingOver(view))
         {

@@ -49,7 +49,7 @@ internal static class ReplicaRules
         .. ElectionRules.All,
     ];
 
-    private static Decision? WaitForDcs(NodeView view) =>
+    internal static Decision? WaitForDcs(NodeView view) =>
         view.IsDcsUnavailable() ? new Wait(ReasonId.DcsUnavailable) : null;
 
     private static Decision? WaitForHandover(NodeView view)

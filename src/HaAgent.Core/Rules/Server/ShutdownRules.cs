@@ -77,7 +77,7 @@ internal static class ShutdownRules
 
         var hasBootstrapFailed = view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };
         return new StartJob(
-            new JobSpec.Stop("shutdown", Immediate: hasBootstrapFailed),
+            new JobSpec.Stop("shutdown", Immediate: hasBootstrapFailed) { Purpose = JobPurpose.AgentExit },
             ReasonId.ShutdownStoppingServer
         );
     }

@@ -142,7 +142,13 @@ internal static class StoppedServerRules
         var timeout = JobDecisions.GetStartTimeout(view);
         if (IsRequestedRestart(view))
         {
-            return JobDecisions.StartPrimary(view, timeout, JobSpec.Restart, ReasonId.RestartStarting);
+            return JobDecisions.StartPrimary(
+                view,
+                timeout,
+                JobSpec.Restart,
+                ReasonId.RestartStarting,
+                JobPurpose.Restart
+            );
         }
 
         var label = view.State.Server.IsStopExpected ? JobSpec.StartAsPrimary : "starting primary after failure";
@@ -211,7 +217,10 @@ internal static class StoppedServerRules
                 JobDecisions.GetStartTimeout(view),
                 JobSpec.Restart,
                 expectedDirectory
-            );
+            )
+            {
+                Purpose = JobPurpose.Restart,
+            };
             return new StartJob(restart, ReasonId.RestartStarting);
         }
 

@@ -13,7 +13,7 @@ internal static class FrozenWalSenders
 {
     /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
     public static IEnumerable<WalSender> GetStalled(NodeView view) =>
-        view.HasValidAuthority() ? GetStalledFor(view, StandbyProgress.StallTimeout) : [];
+        view.Settings.Sync.IsOn && view.HasValidAuthority() ? GetStalledFor(view, WalSenderProgress.StallTimeout) : [];
 
     /// <summary>
     /// Returns whether a standby no longer counts as connected, because its WAL sender has stalled for <c>ttl</c>. The
@@ -22,10 +22,11 @@ internal static class FrozenWalSenders
     public static bool IsDisconnected(NodeView view, string name)
     {
         var timeout =
-            view.Settings.Ttl > StandbyProgress.StallTimeout ? view.Settings.Ttl : StandbyProgress.StallTimeout;
-        return view.Sql() is { } sql
+            view.Settings.Ttl > WalSenderProgress.StallTimeout ? view.Settings.Ttl : WalSenderProgress.StallTimeout;
+        return view.Settings.Sync.IsOn
+            && view.Sql() is { } sql
             && StandbyTrust.GetSenders(sql, name) is { IsEmpty: false } senders
-            && senders.All(sender => view.State.Replication.Senders.HasStalledFor(sender, timeout));
+            && senders.All(sender => view.State.WalSenders.HasStalledFor(sender, timeout));
     }
 
     /// <summary>
@@ -35,7 +36,7 @@ internal static class FrozenWalSenders
     public static WalSender? FindWithStalePriority(NodeView view)
     {
         var progress = view.State.Replication;
-        return GetStalledFor(view, StandbyProgress.StallTimeout)
+        return GetStalledFor(view, WalSenderProgress.StallTimeout)
             .FirstOrDefault(sender =>
                 progress.IsReloadComplete
                 && sender is { CanAcknowledge: true, SyncPriority: > 0 }
@@ -44,5 +45,5 @@ internal static class FrozenWalSenders
     }
 
     private static IEnumerable<WalSender> GetStalledFor(NodeView view, TimeSpan duration) =>
-        (view.Sql()?.WalSenders ?? []).Where(sender => view.State.Replication.Senders.HasStalledFor(sender, duration));
+        (view.Sql()?.WalSenders ?? []).Where(sender => view.State.WalSenders.HasStalledFor(sender, duration));
 }

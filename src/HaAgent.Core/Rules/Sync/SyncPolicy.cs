@@ -170,7 +170,7 @@ internal static class SyncPolicy
 
     /// <summary>Returns the name of a synchronous standby that is connected but confirms no WAL, or null.</summary>
     public static string? FindStalledStandby(NodeView view) =>
-        view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.Replication.HasStalled);
+        view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.WalSenders.HasStalled);
 
     /// <summary>
     /// Returns whether commits are blocked because strict mode is on and no standby is available; null if this cannot
@@ -318,7 +318,6 @@ internal static class SyncPolicy
         ClusterState cluster
     )
     {
-        var progress = view.State.Replication;
         var senders = sql.WalSenders.RemoveAll(sender => IsExcluded(view, sender.ApplicationName));
 
         // A new leader chooses its standbys as they connect. That must not displace an accepted switchover candidate.
@@ -331,7 +330,7 @@ internal static class SyncPolicy
             cluster,
             GetSettings(view),
             view.Self,
-            progress.HasStalled,
+            view.State.WalSenders.HasStalled,
             preferred: request is { IsSwitchover: true } ? request.Candidate : default
         );
     }

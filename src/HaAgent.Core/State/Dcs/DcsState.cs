@@ -7,50 +7,50 @@ namespace HaAgent.Core.State.Dcs;
 public sealed record DcsState
 {
     /// <summary>The last snapshot that had a leader; null if there was none.</summary>
-    public ClusterState? LastWithLeader { get; private init; }
+    public ClusterState? LastWithLeader { get; internal init; }
 
     /// <summary>
     /// How and when the leader key disappeared; null while there is a leader, or if this node has never seen one.
     /// </summary>
-    public LeaderLoss? Loss { get; private init; }
+    public LeaderLoss? Loss { get; internal init; }
 
     /// <summary>
     /// When this node last saw a change in the leader key, the leader's member key or <c>/status</c>.
     /// </summary>
-    public Instant? LeaderActiveAt { get; private init; }
+    public Instant? LeaderActiveAt { get; internal init; }
 
     /// <summary>
     /// The time since which the DCS has been continuously available and has contained this node's member key; null if
     /// the DCS is unavailable or lacks that key.
     /// </summary>
-    public Instant? RegisteredSince { get; private init; }
+    public Instant? RegisteredSince { get; internal init; }
 
     /// <summary>
     /// Whether this node has seen an initialized cluster in the DCS or has been the leader. If so, the checks for a
     /// node that joins a cluster are skipped.
     /// </summary>
-    public bool HasJoined { get; private init; }
+    public bool HasJoined { get; internal init; }
 
     /// <summary>The last snapshot; null before the first one.</summary>
-    public ClusterState? Last { get; private init; }
+    public ClusterState? Last { get; internal init; }
 
     /// <summary>Since when the leader key has been orphaned and unchanged; null if it is not orphaned.</summary>
-    public Instant? LeaderOrphanedSince { get; private init; }
+    public Instant? LeaderOrphanedSince { get; internal init; }
 
     /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
-    public Instant? LeaderChangedAt { get; private init; }
+    public Instant? LeaderChangedAt { get; internal init; }
 
     /// <summary>When this node last saw <c>/failover</c> change; null if it has not.</summary>
-    public Instant? RequestChangedAt { get; private init; }
+    public Instant? RequestChangedAt { get; internal init; }
 
     /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
-    public DcsRollback? Rollback { get; private init; }
+    public DcsRollback? Rollback { get; internal init; }
 
     /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
-    public bool HasRolledBack { get; private init; }
+    public bool HasRolledBack { get; internal init; }
 
     /// <summary>The state that determines whether timing settings below Patroni's minimums are allowed.</summary>
-    public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
+    public ShortTimingState ShortTiming { get; internal init; } = ShortTimingState.Unknown;
 
     /// <summary>
     /// Returns whether the last leader provably released the lock: the leader key is gone, but its lease still exists.

@@ -7,7 +7,7 @@ namespace HaAgent.Core.State.Election;
 public sealed record PeerPollState
 {
     /// <summary>The latest reading of each polled member.</summary>
-    public ImmutableDictionary<NodeName, PeerReading> Readings { get; private init; } =
+    public ImmutableDictionary<NodeName, PeerReading> Readings { get; internal init; } =
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
@@ -15,10 +15,10 @@ public sealed record PeerPollState
     /// seen. A member whose handshake fails is alive but cannot be queried, so the election waits for that member. The
     /// wait is limited, and counts from this time.
     /// </summary>
-    public Instant? TlsFailedSince { get; private init; }
+    public Instant? TlsFailedSince { get; internal init; }
 
     /// <summary>When the current poll started; null if none is in progress.</summary>
-    public Instant? PollingSince { get; private init; }
+    public Instant? PollingSince { get; internal init; }
 
     internal PeerPollState WithPollStarted(Instant at) => this with { PollingSince = at };
 

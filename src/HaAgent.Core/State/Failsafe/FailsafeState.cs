@@ -22,28 +22,28 @@ public sealed record FailsafeState
     /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: the API URL of each
     /// member, including the leader, by name. Null if the content is uncertain.
     /// </summary>
-    public ImmutableSortedDictionary<string, string>? WrittenMembers { get; private init; }
+    public ImmutableSortedDictionary<string, string>? WrittenMembers { get; internal init; }
 
     /// <summary>When the current round of failsafe requests was sent; null if none is in progress.</summary>
-    public Instant? RequestSentAt { get; private init; }
+    public Instant? RequestSentAt { get; internal init; }
 
     /// <summary>The earliest time for the next round of failsafe requests.</summary>
-    public Instant NextRequestAt { get; private init; }
+    public Instant NextRequestAt { get; internal init; }
 
     /// <summary>The last promise that this node gave, which may have expired.</summary>
-    public FailsafePromise? Promise { get; private init; }
+    public FailsafePromise? Promise { get; internal init; }
 
     /// <summary>
     /// Whether this node may be missing from <c>/failsafe</c> while there is no leader key. The last leader may then
     /// still be primary without a promise from this node, so this node must not become leader. Always false if that
     /// leader released the lock or cannot be using failsafe mode.
     /// </summary>
-    public bool IsUnlisted { get; private init; }
+    public bool IsUnlisted { get; internal init; }
 
     /// <summary>
     /// The slot positions received through failsafe requests since a leader key was last seen, by slot name.
     /// </summary>
-    public ImmutableDictionary<string, Lsn> SlotPositions { get; private init; } =
+    public ImmutableDictionary<string, Lsn> SlotPositions { get; internal init; } =
         ImmutableDictionary<string, Lsn>.Empty;
 
     private bool IsWritingList { get; init; }

@@ -19,39 +19,39 @@ public sealed record LeadershipState
     private static readonly TimeSpan EarlyRenewalAge = TimeSpan.FromSeconds(1);
 
     /// <summary>The write authority, ignoring pause mode.</summary>
-    public WriteAuthority Authority { get; private init; } = new WriteAuthority.None();
+    public WriteAuthority Authority { get; internal init; } = new WriteAuthority.None();
 
     /// <summary>The DCS ID of the last confirmed lease; none if there was none.</summary>
-    public LeaseId LeaseId { get; private init; }
+    public LeaseId LeaseId { get; internal init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
-    public Timing? DcsTiming { get; private init; }
+    public Timing? DcsTiming { get; internal init; }
 
     /// <summary>The lease terms of the DCS when <see cref="DcsTiming"/> was set.</summary>
-    public LeaseTerms DcsTerms { get; private init; } = LeaseTerms.Exact;
+    public LeaseTerms DcsTerms { get; internal init; } = LeaseTerms.Exact;
 
     /// <summary>When the next renewal is due; zero means immediately.</summary>
-    public Instant RenewAt { get; private init; }
+    public Instant RenewAt { get; internal init; }
 
     /// <summary>Whether the outcome of the last renewal is unknown.</summary>
-    public bool IsRenewalUnconfirmed { get; private init; }
+    public bool IsRenewalUnconfirmed { get; internal init; }
 
     /// <summary>This node must not acquire the leader lock before this time.</summary>
-    public Instant AbstainUntil { get; private init; }
+    public Instant AbstainUntil { get; internal init; }
 
     /// <summary>The request in flight. No other request is sent until it completes.</summary>
-    public DcsRequest PendingDcsRequest { get; private init; }
+    public DcsRequest PendingDcsRequest { get; internal init; }
 
     /// <summary>When this node last acquired the lock; zero if it never has. Renewals do not count.</summary>
-    public Instant AcquiredAt { get; private init; }
+    public Instant AcquiredAt { get; internal init; }
 
     /// <summary>How the lock was obtained, or is being obtained.</summary>
-    public LockOrigin Origin { get; private init; }
+    public LockOrigin Origin { get; internal init; }
 
     /// <summary>
     /// After a DCS rollback, the time until which this node may reclaim the lock that it held; otherwise null.
     /// </summary>
-    public Instant? ReclaimUntil { get; private init; }
+    public Instant? ReclaimUntil { get; internal init; }
 
     /// <summary>
     /// The lease guard's deadline at the time when the DCS refused a renewal. The refusal may turn out to come from a

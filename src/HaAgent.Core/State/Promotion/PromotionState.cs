@@ -10,21 +10,21 @@ namespace HaAgent.Core.State.Promotion;
 /// </summary>
 public sealed record PromotionState
 {
-    public PromotionStep Step { get; private init; }
+    public PromotionStep Step { get; internal init; }
 
     /// <summary>The timeline ID reserved in the DCS for the next promotion; unknown if none is reserved.</summary>
-    public Timeline ReservedTimeline { get; private init; }
+    public Timeline ReservedTimeline { get; internal init; }
 
     /// <summary>
     /// When the DCS began to deny the attempts to reserve the ID; null unless the last attempt was denied.
     /// </summary>
-    public Instant? DeniedSince { get; private init; }
+    public Instant? DeniedSince { get; internal init; }
 
     /// <summary>
     /// Whether the DCS has denied the reservation for a full <c>loop_wait</c>. The promotion then proceeds without a
     /// reservation, so that the cluster gets a primary.
     /// </summary>
-    public bool CanSkipReservation { get; private init; }
+    public bool CanSkipReservation { get; internal init; }
 
     /// <summary>The initial state, used for each new lease and after a successful promotion.</summary>
     internal static PromotionState None { get; } = new();

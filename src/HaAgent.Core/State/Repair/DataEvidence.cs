@@ -14,12 +14,12 @@ public sealed record DataEvidence
     /// The record in which the node persists what it knows about its data. The record is empty until the agent has seen
     /// a data directory and the DCS.
     /// </summary>
-    public NodeRecord Record { get; private init; } = new();
+    public NodeRecord Record { get; internal init; } = new();
 
     /// <summary>
     /// Where the local WAL ends, if it ends before <see cref="NodeRecord.HighestPosition"/>; otherwise null.
     /// </summary>
-    public WalPosition? WalEndIfBehind { get; private init; }
+    public WalPosition? WalEndIfBehind { get; internal init; }
 
     /// <summary>
     /// When <see cref="NodeRecord.HighestPosition"/> last advanced. A probe that began before that time cannot prove

@@ -7,25 +7,25 @@ namespace HaAgent.Core.State.Repair;
 /// </summary>
 public sealed record DivergenceState
 {
-    public RewindState State { get; private init; } = RewindState.Idle;
+    public RewindState State { get; internal init; } = RewindState.Idle;
 
     /// <summary>
     /// The leader and timeline of the last divergence check. The value is cleared when the local server reaches the
     /// timeline that the leader publishes.
     /// </summary>
-    public CheckedLeader LastCheck { get; private init; }
+    public CheckedLeader LastCheck { get; internal init; }
 
     /// <summary>
     /// The leader and timeline that the local server was last found to be compatible with. The leader is recorded
     /// because another leader may use the same ID for a different timeline.
     /// </summary>
-    public (NodeName Leader, Timeline Number) CompatibleWith { get; private init; }
+    public (NodeName Leader, Timeline Number) CompatibleWith { get; internal init; }
 
     /// <summary>
     /// Whether the local timeline has the same ID as a different timeline in the leader's history. Meaningful only
     /// while <see cref="State"/> is <see cref="RewindState.Failed"/>.
     /// </summary>
-    public bool HasTimelineCollision { get; private init; }
+    public bool HasTimelineCollision { get; internal init; }
 
     /// <summary>
     /// Whether a check has proven the divergence. A failed rewind is no proof, because a rewind can fail for other
@@ -40,19 +40,19 @@ public sealed record DivergenceState
     /// The timeline on which the local server was last primary; unknown once it has streamed from another server. A
     /// different primary with the same timeline ID implies a collision.
     /// </summary>
-    public Timeline LastPrimaryTimeline { get; private init; }
+    public Timeline LastPrimaryTimeline { get; internal init; }
 
     /// <summary>Whether the server was a primary and may have WAL that the new primary lacks.</summary>
-    public bool MayHaveUnreplicatedWal { get; private init; }
+    public bool MayHaveUnreplicatedWal { get; internal init; }
 
     /// <summary>
     /// Since when this replica has been unable to stream from a running primary; null if there is no such failure. The
     /// time restarts whenever the failure schedules a divergence check.
     /// </summary>
-    public Instant? NotStreamingSince { get; private init; }
+    public Instant? NotStreamingSince { get; internal init; }
 
     /// <summary>The replay LSN at the last probe that found the replica failing to stream.</summary>
-    public Lsn LastReplayedLsn { get; private init; }
+    public Lsn LastReplayedLsn { get; internal init; }
 
     /// <summary>Records that there is no sign of divergence, or that the data directory is new.</summary>
     internal DivergenceState WithoutDivergence() => this with { State = RewindState.Idle };

@@ -18,15 +18,15 @@ public abstract record JobSpec
     public const string Reinitialize = "reinitialize";
     public const string StartAsPrimary = "starting PostgreSQL as primary";
 
-    /// <summary>The phase of a stop in which the connection poolers begin to hold back new transactions.</summary>
-    public const string PausingPoolersPhase = "pausing the poolers";
-
     private JobSpec() { }
 
     /// <summary>
     /// The name of the job in log lines and error responses. Where Patroni has the same job, this is Patroni's text.
     /// </summary>
     public abstract string Label { get; }
+
+    /// <summary>The procedure to which a start or a plain stop belongs.</summary>
+    public JobPurpose Purpose { get; init; }
 
     /// <summary>
     /// Whether the job can be canceled. Only jobs that can safely be repeated qualify. In particular, promoting,
@@ -164,9 +164,6 @@ public abstract record JobSpec
     /// </param>
     public sealed record Promote(Timeline NextTimeline, Instant Deadline, string? SyncStandbyNames = null) : JobSpec
     {
-        /// <summary>The phase of the job after PostgreSQL has been signaled.</summary>
-        public const string IssuedPhase = "promotion issued";
-
         public override string Label => "promote";
     }
 
@@ -294,6 +291,30 @@ public abstract record JobSpec
     }
 }
 
+/// <summary>The procedures that must recognize their own jobs.</summary>
+public enum JobPurpose
+{
+    Other,
+    Restart,
+    Reinitialization,
+    AgentExit,
+}
+
+/// <summary>The phases of a job on which other code depends.</summary>
+public enum JobPhase
+{
+    Other,
+
+    /// <summary>The connection poolers begin to hold back new transactions.</summary>
+    PausingPoolers,
+
+    /// <summary>The preparations are over, and the server is being shut down.</summary>
+    Stopping,
+
+    /// <summary>PostgreSQL has been signaled to promote.</summary>
+    PromotionIssued,
+}
+
 /// <summary>A standby to which <see cref="JobSpec.SendWal"/> sends WAL.</summary>
 /// <param name="PublicKey">The standby's <see cref="Member.WalKey"/>.</param>
 /// <param name="Position">The LSN up to which the standby already has the WAL.</param>
@@ -316,6 +337,9 @@ public enum PermissionKind
 public abstract record JobResult
 {
     private JobResult() { }
+
+    /// <summary>Returns the result of a job that ends with the given step.</summary>
+    internal static JobResult From(StepResult step) => step.Succeeded ? new Done() : new Failed(step.Detail);
 
     public sealed record Done : JobResult;
 

@@ -10,124 +10,124 @@ public sealed record ServerState
     /// <summary>
     /// The server's last known role, from a probe, a start or a promotion. Used when the server cannot be queried.
     /// </summary>
-    public LocalRole Role { get; private init; } = LocalRole.Unknown;
+    public LocalRole Role { get; internal init; } = LocalRole.Unknown;
 
     /// <summary>Whether a promotion was issued to the running postmaster.</summary>
-    public bool IsPromotionIssued { get; private init; }
+    public bool IsPromotionIssued { get; internal init; }
 
     /// <summary>
     /// Whether the previous agent process may have issued a promotion. If so, the server counts as possibly writable.
     /// The flag is cleared when the server exits or a probe shows that it is primary.
     /// </summary>
-    public bool MayBePromoting { get; private init; }
+    public bool MayBePromoting { get; internal init; }
 
     /// <summary>
     /// The postmaster that was last seen running, and the identity that the data directory had when that postmaster was
     /// first seen. If the directory is replaced while the server is down, this holds PID 0 and the new identity.
     /// </summary>
-    public (int Pid, FileIdentity Directory) LastPostmaster { get; private init; }
+    public (int Pid, FileIdentity Directory) LastPostmaster { get; internal init; }
 
     /// <summary>
     /// Whether something other than this agent replaced the data directory, for example a remount or a restore. The new
     /// directory may lack acknowledged commits.
     /// </summary>
-    public bool IsDirectoryReplaced { get; private init; }
+    public bool IsDirectoryReplaced { get; internal init; }
 
     /// <summary>Whether fencing is in progress. Nothing else may act on the server during that time.</summary>
-    public bool IsBeingFenced { get; private init; }
+    public bool IsBeingFenced { get; internal init; }
 
     /// <summary>Whether the server was fenced and has not responded to a probe since.</summary>
-    public bool WasFenced { get; private init; }
+    public bool WasFenced { get; internal init; }
 
     /// <summary>
     /// Whether the server was fenced during a DCS outage. Such a server is allowed to restart read-only, without an
     /// upstream server.
     /// </summary>
-    public bool WasFencedDuringDcsOutage { get; private init; }
+    public bool WasFencedDuringDcsOutage { get; internal init; }
 
     /// <summary>
     /// Whether a missing postmaster is expected and so is not a crash: this agent stopped the server, or the server was
     /// already stopped when the agent started.
     /// </summary>
-    public bool IsStopExpected { get; private init; }
+    public bool IsStopExpected { get; internal init; }
 
     /// <summary>The last failed start; null if there was none, or if its backoff has been cleared.</summary>
-    public StartFailure? LastStartFailure { get; private init; }
+    public StartFailure? LastStartFailure { get; internal init; }
 
     /// <summary>
     /// When this agent started the server as primary; null if the agent did not start a primary, or if that primary has
     /// exited.
     /// </summary>
-    public Instant? PrimaryStartedAt { get; private init; }
+    public Instant? PrimaryStartedAt { get; internal init; }
 
     /// <summary>How many times in a row the primary has exited unexpectedly within <c>ttl</c> of its start.</summary>
-    public int EarlyCrashCount { get; private init; }
+    public int EarlyCrashCount { get; internal init; }
 
     /// <summary>When this agent last completed a promotion; null if it has completed none.</summary>
-    public Instant? PromotedAt { get; private init; }
+    public Instant? PromotedAt { get; internal init; }
 
     /// <summary>When the last attempt to send WAL to the standbys ended; null if there was none.</summary>
-    public Instant? WalSentAt { get; private init; }
+    public Instant? WalSentAt { get; internal init; }
 
     /// <summary>Whether the last attempt to send WAL failed for any standby.</summary>
-    public bool HasWalTransferFailed { get; private init; }
+    public bool HasWalTransferFailed { get; internal init; }
 
     /// <summary>Whether the last attempt to send WAL had no deadline.</summary>
-    public bool WasWalTransferUnlimited { get; private init; }
+    public bool WasWalTransferUnlimited { get; internal init; }
 
     /// <summary>
     /// The highest sum of the other members' replay LSNs since the last attempt to send WAL, and when it was reached.
     /// The sum grows whenever any standby advances.
     /// </summary>
-    public (UInt128 Sum, Instant AdvancedAt) StandbyReplay { get; private init; }
+    public (UInt128 Sum, Instant AdvancedAt) StandbyReplay { get; internal init; }
 
     /// <summary>
     /// Whether the server has crashed as a primary with much WAL to replay, and has not accepted connections since.
     /// </summary>
-    public bool NeedsSlowRecovery { get; private init; }
+    public bool NeedsSlowRecovery { get; internal init; }
 
     /// <summary>The last conclusive comparison with the leader's timeline; null if there was none.</summary>
-    public TimelineComparison? LastComparison { get; private init; }
+    public TimelineComparison? LastComparison { get; internal init; }
 
     /// <summary>When creating or repairing the data directory last failed.</summary>
-    public Instant? RepairFailedAt { get; private init; }
+    public Instant? RepairFailedAt { get; internal init; }
 
-    public ReplicaCreationBackoff CreationBackoff { get; private init; }
+    public ReplicaCreationBackoff CreationBackoff { get; internal init; }
 
     /// <summary>
     /// Whether the server has responded to a probe since this agent started. Until it has, a missing postmaster is not
     /// reported as a crash.
     /// </summary>
-    public bool HasResponded { get; private init; }
+    public bool HasResponded { get; internal init; }
 
     /// <summary>
     /// Whether the last probe found <c>synchronous_commit</c> set to <c>local</c> or <c>off</c>, so that commits do not
     /// wait for a standby unless the session asks for it.
     /// </summary>
-    public bool CommitsLocallyByDefault { get; private init; }
+    public bool CommitsLocallyByDefault { get; internal init; }
 
     /// <summary>
     /// When the running server was first seen rejecting connections (SQLSTATE 57P03); null once it answers a probe or
     /// exits.
     /// </summary>
-    public Instant? RejectingSince { get; private init; }
+    public Instant? RejectingSince { get; internal init; }
 
     /// <summary>The changed parameters that require a restart of PostgreSQL.</summary>
-    public ImmutableArray<PendingParameter> PendingRestart { get; private init; } = [];
+    public ImmutableArray<PendingParameter> PendingRestart { get; internal init; } = [];
 
     /// <summary>
     /// The configuration last applied to the running server; null if none was applied since the server started.
     /// </summary>
-    public AppliedConfiguration? AppliedConfiguration { get; private init; }
+    public AppliedConfiguration? AppliedConfiguration { get; internal init; }
 
     /// <summary>When the upstream server was last changed.</summary>
-    public Instant? UpstreamChangedAt { get; private init; }
+    public Instant? UpstreamChangedAt { get; internal init; }
 
     /// <summary>
     /// The value of <see cref="HaSettings.ReloadCount"/> when the running server was last started or reloaded.
     /// Null if the agent found the server already running and has not reloaded it yet.
     /// </summary>
-    public long? AppliedReloadCount { get; private init; }
+    public long? AppliedReloadCount { get; internal init; }
 
     /// <summary>Records that the agent found no server at startup, which does not count as a crash.</summary>
     internal ServerState WithStoppedServerFound() => this with { IsStopExpected = true };

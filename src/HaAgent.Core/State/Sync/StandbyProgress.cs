@@ -79,8 +79,6 @@ public sealed record StandbyProgress
 
     public DistrustedStandbys Distrusted { get; private init; } = DistrustedStandbys.None;
 
-    public WalSenderProgress Senders { get; private init; } = WalSenderProgress.None;
-
     /// <summary>
     /// Whether a distrusted connection may have acknowledged commits. <c>/sync</c> must then list no standby until the
     /// standbys have caught up again.
@@ -89,24 +87,6 @@ public sealed record StandbyProgress
 
     private static ImmutableHashSet<string> NoNames { get; } =
         ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>
-    /// The LSN that each standby has confirmed, and since when the standby has been behind the primary without
-    /// advancing.
-    /// </summary>
-    private ImmutableDictionary<string, (Lsn At, Instant Since)> ConfirmedPositions { get; init; } =
-        ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>Returns whether a connected standby is behind and has stopped confirming WAL.</summary>
-    /// <remarks>The likely cause is that the standby hangs or its host is down.</remarks>
-    public bool HasStalled(string name) =>
-        ConfirmedPositions.TryGetValue(name, out var position) && ProbedAt >= position.Since + StallTimeout;
-
-    /// <summary>
-    /// A standby that is behind counts as stalled if it confirms no WAL for this long. This is shorter than
-    /// <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the connection.
-    /// </summary>
-    internal static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
     private bool WasPrimary { get; init; }
 
@@ -125,15 +105,9 @@ public sealed record StandbyProgress
         {
             ProbedAt = sql.QueriedAt,
             WasPrimary = !sql.InRecovery,
-            Senders = Senders.WithProbe(sql),
             CommitsWaitForStandbys = CommitsWaitForStandbys && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
                 GetStreamingNames(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
-            ),
-            ConfirmedPositions = confirmed.ToImmutableDictionary(
-                standby => standby.Key,
-                standby => TrackPosition(standby.Key, standby.Value, sql),
-                StringComparer.OrdinalIgnoreCase
             ),
         };
         if (sql.SynchronousStandbyNames != StandbyNames)
@@ -205,11 +179,6 @@ public sealed record StandbyProgress
                 SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames)?.Names ?? [],
                 StringComparer.OrdinalIgnoreCase
             );
-
-    private (Lsn At, Instant Since) TrackPosition(string name, Lsn confirmed, SqlReading.Answered sql) =>
-        ConfirmedPositions.TryGetValue(name, out var before) && before.At == confirmed && confirmed < sql.Position
-            ? before
-            : (confirmed, sql.QueriedAt);
 
     /// <summary>
     /// Resets the state when synchronous mode is off or the server is down. A step in progress and

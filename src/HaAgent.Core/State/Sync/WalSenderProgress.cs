@@ -4,23 +4,34 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Core.State.Sync;
 
-/// <summary>
-/// Tracks the WAL senders whose standby is behind and reports no further written WAL. Either the standby or the WAL
-/// sender itself hangs. A standby that only replays slowly still writes the WAL that it receives.
-/// </summary>
+/// <summary>Tracks since when each connected standby has been behind this server without advancing.</summary>
 public sealed record WalSenderProgress
 {
+    /// <summary>
+    /// A standby that is behind counts as stalled if it confirms no WAL for this long. This is shorter than
+    /// <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the connection.
+    /// </summary>
+    internal static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
+
     public static WalSenderProgress None { get; } = new();
 
-    /// <summary>The written LSN by PID, and since when it has been behind the primary without advancing.</summary>
-    private ImmutableDictionary<int, (Lsn Written, Instant Since)> Positions { get; init; } =
-        ImmutableDictionary<int, (Lsn Written, Instant Since)>.Empty;
+    /// <summary>The written LSN by PID. A standby that only replays slowly still writes its WAL.</summary>
+    private ImmutableDictionary<int, Position> Written { get; init; } = [];
+
+    /// <summary>The LSN that commits wait for, by standby name, so that a reconnection is no progress.</summary>
+    private ImmutableDictionary<string, Position> Confirmed { get; init; } =
+        ImmutableDictionary.Create<string, Position>(StringComparer.OrdinalIgnoreCase);
 
     private Instant ProbedAt { get; init; }
 
-    /// <summary>Returns whether the WAL sender had made no progress for this long at the last probe.</summary>
+    /// <summary>Returns whether a standby has confirmed no WAL for <see cref="StallTimeout"/>.</summary>
+    /// <remarks>The likely cause is that the standby hangs or its host is down.</remarks>
+    public bool HasStalled(string name) => ProbedAt >= Confirmed.GetValueOrDefault(name)?.Since + StallTimeout;
+
+    /// <summary>Returns whether the standby of a WAL sender has written no WAL for this long.</summary>
+    /// <remarks>Either the standby or the WAL sender itself hangs.</remarks>
     public bool HasStalledFor(WalSender sender, TimeSpan duration) =>
-        Positions.TryGetValue(sender.Pid, out var position) && ProbedAt >= position.Since + duration;
+        ProbedAt >= Written.GetValueOrDefault(sender.Pid)?.Since + duration;
 
     internal WalSenderProgress WithProbe(SqlReading.Answered sql)
     {
@@ -29,16 +40,23 @@ public sealed record WalSenderProgress
             return this;
         }
 
-        var positions = sql
-            .WalSenders.Where(sender => !sql.InRecovery && sender.Written.IsKnown)
-            .Select(sender => KeyValuePair.Create(sender.Pid, Track(sender, sql)));
-        return new() { ProbedAt = sql.QueriedAt, Positions = None.Positions.SetItems(positions) };
+        var written =
+            from sender in sql.WalSenders
+            where !sql.InRecovery && sender.Written.IsKnown
+            select KeyValuePair.Create(sender.Pid, Track(Written.GetValueOrDefault(sender.Pid), sender.Written));
+        var confirmed =
+            from standby in SyncCandidates.GetConfirmedLsns(sql)
+            select KeyValuePair.Create(standby.Key, Track(Confirmed.GetValueOrDefault(standby.Key), standby.Value));
+        return new()
+        {
+            ProbedAt = sql.QueriedAt,
+            Written = None.Written.SetItems(written),
+            Confirmed = None.Confirmed.SetItems(confirmed),
+        };
+
+        Position Track(Position? before, Lsn lsn) =>
+            before?.Lsn == lsn && lsn < sql.Position ? before : new(lsn, sql.QueriedAt);
     }
 
-    private (Lsn Written, Instant Since) Track(WalSender sender, SqlReading.Answered sql) =>
-        Positions.TryGetValue(sender.Pid, out var before)
-        && before.Written == sender.Written
-        && sender.Written < sql.Position
-            ? before
-            : (sender.Written, sql.QueriedAt);
+    private sealed record Position(Lsn Lsn, Instant Since);
 }

@@ -8,7 +8,7 @@ namespace HaAgent.Rest.Endpoints;
 /// <summary>
 /// Handles <c>POST /wal</c>, with which a leader whose primary has crashed sends this standby the WAL that it lacks.
 /// </summary>
-internal sealed class WalEndpoint(IDcs dcs, IPostgresServer postgres)
+internal sealed class WalEndpoint(IDcs dcs, IServerWal postgres)
 {
     public async ValueTask<HttpReply> HandleAsync(RestRequest request)
     {

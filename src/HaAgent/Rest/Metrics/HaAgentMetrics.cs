@@ -260,11 +260,9 @@ internal static class HaAgentMetrics
         metrics.WriteLabeled(
             "haagent_last_handover_milliseconds",
             "gauge",
-            "Duration of each phase on this node in the last leader change that it took part in.",
+            "Duration of each phase of the last leader change that promoted this node.",
             "phase",
-            statistics.LastHandover.Select(phase =>
-                (phase.Phase.ToString().ToLowerInvariant(), Format((long)phase.Duration.TotalMilliseconds))
-            )
+            statistics.LastHandover.Select(phase => (phase.Name, Format(phase.Ms)))
         );
     }
 

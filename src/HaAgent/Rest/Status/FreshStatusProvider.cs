@@ -19,13 +19,13 @@ internal sealed class FreshStatusProvider
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly StatusResponseCache _statusCache;
-    private readonly IPostgresServer _postgres;
+    private readonly IServerProbe _postgres;
     private readonly CancellationToken _stoppingToken;
     private readonly CoalescedQuery<byte[]> _probe;
 
     public FreshStatusProvider(
         StatusResponseCache statusCache,
-        IPostgresServer postgres,
+        IServerProbe postgres,
         TimeProvider clock,
         CancellationToken stoppingToken
     )
@@ -58,8 +58,7 @@ internal sealed class FreshStatusProvider
             {
                 Postgres = _postgres.Latest,
             },
-            status.IsStale(_statusCache.Now),
-            status.WalSenders
+            status.IsStale(_statusCache.Now)
         );
         var document = JsonNode.Parse(json)!; // The document is an object.
         document[LocalKnowledge.Key] = JsonSerializer.SerializeToNode(

@@ -1,6 +1,8 @@
 using System.Text;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Tests.Decisions.Examples;
+using HaAgent.Diagnostics.Explanations;
 
 namespace HaAgent.Core.Tests.Decisions.Document;
 

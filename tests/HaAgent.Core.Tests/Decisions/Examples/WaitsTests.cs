@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;

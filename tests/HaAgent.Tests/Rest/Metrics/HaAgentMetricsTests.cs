@@ -20,11 +20,7 @@ public class HaAgentMetricsTests
                 DecisionCounts = LoopStatistics
                     .None.DecisionCounts.Add(ReasonId.Leading, 5)
                     .Add(ReasonId.RenewalDue, 4),
-                LastHandover =
-                [
-                    new(HandoverPhase.Elect, TimeSpan.FromMilliseconds(20)),
-                    new(HandoverPhase.Promote, TimeSpan.FromMilliseconds(71)),
-                ],
+                LastHandover = [new("lock", 20), new("promotion", 71)],
             },
         };
         await using var api = await TestApiServer.StartAsync(node, logQueueLength: 3, logRecordsLost: 7);
@@ -73,8 +69,8 @@ public class HaAgentMetricsTests
                 "haagent_internal_errors_total 0",
                 "haagent_decisions_total{,reason=\"RenewalDue\"} 4",
                 "haagent_decisions_total{,reason=\"Leading\"} 5",
-                "haagent_last_handover_milliseconds{,phase=\"elect\"} 20",
-                "haagent_last_handover_milliseconds{,phase=\"promote\"} 71",
+                "haagent_last_handover_milliseconds{,phase=\"lock\"} 20",
+                "haagent_last_handover_milliseconds{,phase=\"promotion\"} 71",
                 "haagent_ttl_seconds 30",
                 "haagent_short_timing_blocked 0",
                 "haagent_renewal_margin_seconds 13.47",

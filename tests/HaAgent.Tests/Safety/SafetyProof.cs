@@ -4,38 +4,18 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Runtime.Fencing;
+namespace HaAgent.Tests.Safety;
 
 /// <summary>
-/// Evaluates the inequalities of the proof in docs/safety.md for given timing settings and constants.
+/// Evaluates the inequalities of the proof in docs/safety-argument.md for given timing settings and constants.
 /// </summary>
-/// <remarks>
-/// The inequalities hold for all valid timing settings. A failure therefore means that a constant was changed unsafely,
-/// and such a build must not become leader. The check runs at startup and after each change of the timing settings.
-/// </remarks>
-public static class SafetyProof
+/// <remarks>They hold for all valid timing settings, unless a constant has been changed unsafely.</remarks>
+internal static class SafetyProof
 {
-    /// <summary>
-    /// Checks the regular timing settings and, if configured, the short timing settings (values below Patroni's
-    /// minimums).
-    /// </summary>
-    /// <returns>
-    /// A message that names the timing settings, the first failed condition and the constant that the condition checks;
-    /// null if all conditions hold.
-    /// </returns>
-    public static string? FindViolation(HaSettings settings, SafetyConstants constants)
-    {
-        ArgumentNullException.ThrowIfNull(settings);
-        return FindViolation(settings.Timing, constants)
-            ?? (settings.ShortTiming is { } shorter ? FindViolation(shorter, constants) : null);
-    }
-
     /// <summary>Checks one combination of <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>.</summary>
     /// <returns>A message that describes the first failed condition; null if all conditions hold.</returns>
     public static string? FindViolation(Timing timing, SafetyConstants constants)
     {
-        ArgumentNullException.ThrowIfNull(timing);
-        ArgumentNullException.ThrowIfNull(constants);
         foreach (var (constant, description, holds) in GetConditions(timing, constants))
         {
             if (!holds)
@@ -43,7 +23,7 @@ public static class SafetyProof
                 return string.Create(
                     CultureInfo.InvariantCulture,
                     $"With {timing}, a safety condition of this build fails ({constant}: {description}). "
-                        + $"Writes might continue after the lease expires. Use another version of haagent."
+                        + $"Writes might continue after the lease expires."
                 );
             }
         }

@@ -1,16 +1,17 @@
 using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Lease;
+using HaAgent.Guard.Enforcement;
+using HaAgent.Guarding;
 using HaAgent.Model.Values;
+using HaAgent.Platform;
+using HaAgent.Runtime.Fencing;
 
-namespace HaAgent.Runtime.Fencing;
+namespace HaAgent.Tests.Safety;
 
 /// <summary>
-/// The constants that the proof in docs/safety.md depends on, as input for <see cref="SafetyProof"/>.
+/// The constants that the proof in docs/safety-argument.md depends on, as input for <see cref="SafetyProof"/>.
 /// </summary>
-/// <remarks>
-/// The values of the <c>required</c> properties are defined outside HaAgent.Core, so the host process supplies them.
-/// </remarks>
-public sealed record SafetyConstants
+internal sealed record SafetyConstants
 {
     /// <summary>Computes the lease deadlines from the send time of a renewal and the guaranteed TTL.</summary>
     public Func<Instant, TimeSpan, LeaseTimes> ComputeLeaseTimes { get; init; } = LeaseTimes.From;
@@ -38,18 +39,18 @@ public sealed record SafetyConstants
     /// The assumed upper bound on the time from the decision to kill the server until all of its processes have been
     /// sent SIGKILL.
     /// </summary>
-    public required TimeSpan MaxKillLatency { get; init; }
+    public TimeSpan MaxKillLatency { get; init; } = GuardTimings.MaxDelayBeforeKill;
 
     /// <summary>
     /// The lease guard (the separate process that stops PostgreSQL at a deadline) divides its margin by this number to
     /// get its timeout for an immediate shutdown. The margin is the time from the guard's deadline to the end of the
     /// lease.
     /// </summary>
-    public required int GuardShutdownDivisor { get; init; }
+    public int GuardShutdownDivisor { get; init; } = GuardTimings.ShutdownTimeoutDivisor;
 
     /// <summary>The smallest margin that the guard assumes between its deadline and the end of the lease.</summary>
-    public required TimeSpan GuardMinMargin { get; init; }
+    public TimeSpan GuardMinMargin { get; init; } = LeaseGuard.MinMargin;
 
     /// <summary>The assumed upper bound on how late a timer fires.</summary>
-    public required TimeSpan MaxTimerDelay { get; init; }
+    public TimeSpan MaxTimerDelay { get; init; } = AlarmThread.MaxDelay;
 }

@@ -3,10 +3,10 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>Warns if a slot retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
-internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices loop)
+internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
 {
     /// <summary>
     /// A slot is published as oversized only if it retains more WAL than this, the default size of one WAL segment. A

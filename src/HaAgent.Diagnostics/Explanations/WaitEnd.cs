@@ -1,6 +1,6 @@
 using HaAgent.Model.Values;
 
-namespace HaAgent.Core.Reasons;
+namespace HaAgent.Diagnostics.Explanations;
 
 /// <summary>How a decision to wait ends. docs/decisions.md prints the texts, which have no final period.</summary>
 internal abstract record WaitEnd

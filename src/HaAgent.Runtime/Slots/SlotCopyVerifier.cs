@@ -1,6 +1,6 @@
 using HaAgent.Model.Server;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>
 /// Determines whether a consumer could continue from this replica's copies of logical slots after a promotion.

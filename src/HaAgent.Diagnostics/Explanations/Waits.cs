@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Reasons;
 using static HaAgent.Core.Reasons.ReasonId;
 
-namespace HaAgent.Core.Reasons;
+namespace HaAgent.Diagnostics.Explanations;
 
 /// <summary>Declares how each wait ends. A rule may wait only for a reason that is listed here.</summary>
 /// <remarks>See docs/adr/0058-every-wait-ends.md.</remarks>

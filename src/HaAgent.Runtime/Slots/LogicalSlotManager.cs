@@ -7,7 +7,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>
 /// Maintains the permanent logical slots. On the primary, the manager creates the slots. On a replica, it advances the
@@ -16,7 +16,7 @@ namespace HaAgent.Runtime.Housekeeping;
 /// </summary>
 /// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
 internal sealed class LogicalSlotManager(
-    IPostgresServer postgres,
+    IServerSlots postgres,
     RecreatedSlotReporter recreatedSlotReporter,
     LoopServices loop
 )
@@ -43,7 +43,7 @@ internal sealed class LogicalSlotManager(
         recreatedSlotReporter.Remind(view);
         if (
             _isBusy
-            || !SlotsTask.CanChangeSlots(view)
+            || !SlotPlanner.CanChangeSlots(view)
             || view.Sql() is not { } sql
             || view.Postgres.Process is not ServerProcess.Running { Pid: var pid }
         )

@@ -6,7 +6,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>
 /// Creates the physical slots that this server needs, advances the slots whose consumers stream from other servers, and
@@ -16,35 +16,31 @@ namespace HaAgent.Runtime.Housekeeping;
 /// An inactive slot retains WAL and old row versions until it is advanced or dropped. Creating and advancing logical
 /// slots can take a long time, so <see cref="LogicalSlotManager"/> does that separately.
 /// </remarks>
-internal static class SlotsTask
+internal static class SlotPlanner
 {
     private static readonly TimeSpan MinChangeInterval = TimeSpan.FromSeconds(1);
 
-    public static HousekeepingTask? GetIfDue(NodeView view)
+    /// <summary>Returns the changes that are due now; empty if there are none.</summary>
+    public static ImmutableArray<SlotChange> GetDueChanges(NodeView view)
     {
         if (!CanChangeSlots(view) || view.Sql() is not { } sql)
         {
-            return null;
+            return [];
         }
 
         // A primary creates the slot for a new member right away. Other changes wait for the next tick, which occurs
         // once per loop_wait.
-        var isPeriodicRun = MemberRecordTask.IsPeriodicWorkDue(view, view.State.Housekeeping.SlotsChangedAt);
-        if (
-            !isPeriodicRun
-            && (sql.InRecovery || view.At < (view.State.Housekeeping.SlotsChangedAt ?? default) + MinChangeInterval)
-        )
+        var isPeriodicRun = view.IsTick || view.State.Housekeeping.SlotsChangedAt is null;
+        if (!isPeriodicRun && (sql.InRecovery || view.At < view.State.Housekeeping.SlotsChangedAt + MinChangeInterval))
         {
-            return null;
+            return [];
         }
 
         var changes =
             view.Cluster is { } cluster && !FailsafePolicy.UsesFailsafeSlotPositions(view)
                 ? GetChanges(view, sql, cluster)
                 : GetChangesWithoutDcs(view, sql);
-        return changes.Any(change => isPeriodicRun || change is SlotChange.CreatePhysical)
-            ? new HousekeepingTask.ChangeSlots(changes)
-            : null;
+        return changes.Any(change => isPeriodicRun || change is SlotChange.CreatePhysical) ? changes : [];
     }
 
     /// <summary>Returns whether <c>use_slots</c> is on and no job, fencing or switchover is in progress.</summary>

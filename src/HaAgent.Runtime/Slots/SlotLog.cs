@@ -1,7 +1,7 @@
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>Log messages about permanent replication slots.</summary>
 internal static partial class SlotLog

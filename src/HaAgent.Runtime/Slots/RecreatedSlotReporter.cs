@@ -7,7 +7,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
-namespace HaAgent.Runtime.Housekeeping;
+namespace HaAgent.Runtime.Slots;
 
 /// <summary>
 /// Records in the DCS which logical slots were lost and had to be recreated, and logs each loss until an operator

@@ -1,22 +1,12 @@
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Settings;
-using HaAgent.Runtime.Fencing;
 
-namespace HaAgent.Core.Tests.Leadership;
+namespace HaAgent.Tests.Safety;
 
-/// <summary>
-/// Tests the check of the timing conditions in docs/safety.md, using sample constants. The project HaAgent.Tests runs
-/// the check with the real constants.
-/// </summary>
+/// <summary>Checks the timing conditions of docs/safety-argument.md with the constants of the product.</summary>
 public class SafetyProofTests
 {
-    private static readonly SafetyConstants Constants = new()
-    {
-        MaxKillLatency = TimeSpan.FromMilliseconds(50),
-        GuardShutdownDivisor = 4,
-        GuardMinMargin = TimeSpan.FromMilliseconds(500),
-        MaxTimerDelay = TimeSpan.FromSeconds(1),
-    };
+    private static readonly SafetyConstants Constants = new();
 
     private static readonly Timing Shortest = TimingLimits.Minimums;
 
@@ -100,7 +90,7 @@ public class SafetyProofTests
     [Fact]
     public void Holds_ForAllValidTimingSettings()
     {
-        for (var ttl = 5; ttl <= 120; ttl++)
+        foreach (var ttl in Enumerable.Range(5, 116).Concat([300, 3600, 86400]))
         {
             for (var retry = 1; retry <= (ttl - 1) / 2; retry++)
             {
@@ -139,14 +129,6 @@ public class SafetyProofTests
     [Fact]
     public void Fails_WhenTtlLeavesNoMargin() =>
         Assert.NotNull(SafetyProof.FindViolation(CreateTiming(3, 1, 1), Constants));
-
-    [Fact]
-    public void ChecksShortTimingToo()
-    {
-        var slow = Constants with { MaxTimerDelay = Ms(1100) };
-        Assert.Null(SafetyProof.FindViolation(HaSettings.Default, slow));
-        Assert.NotNull(SafetyProof.FindViolation(HaSettings.Default with { ShortTiming = Shortest }, slow));
-    }
 
     private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 

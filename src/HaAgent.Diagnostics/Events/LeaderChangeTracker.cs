@@ -1,0 +1,262 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Diagnostics.Events;
+
+/// <summary>
+/// Follows a leader change from the loss of the lock to the end of the promotion. The log, the event journal and the
+/// metrics all report what this tracker finds.
+/// </summary>
+internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogger logger)
+{
+    private bool _hasReadDcs;
+
+    /// <summary>How <see cref="LastLeader"/> lost the lock, which is when the gap in writes began.</summary>
+    private LeaderLoss? _firstLoss;
+
+    /// <summary>How <see cref="LastKey"/> disappeared; null while it exists.</summary>
+    private LeaderLoss? _lastLoss;
+    private FailoverRequest? _request;
+    private RequestSearch? _requestSearch;
+    private EventInitiator? _acquiringRule;
+    private string? _election;
+    private TaskCompletionSource<PromotionTimes?>? _promotion;
+    private Instant? _writableAt;
+
+    /// <summary>The last leader key that this agent has seen.</summary>
+    public LeaderKey? LastKey { get; private set; }
+
+    /// <summary>The last leader that ran as such. One that lost the lock before its promotion is skipped.</summary>
+    public Member? LastLeader { get; private set; }
+
+    /// <summary>Examines one iteration of the HA loop, and returns the takeover that begins in it, if any.</summary>
+    public Takeover? Update(NodeView view, RuleDecision result)
+    {
+        var takeover = view.Cluster is { } cluster ? TrackLock(view, cluster) : null;
+        takeover ??= DetectPromotionUnderKeptKey(view, result);
+        _hasReadDcs |= view.Cluster is not null;
+        if (takeover?.Leader == view.Self)
+        {
+            stops.LeaderStop = null;
+        }
+
+        TrackPromotion(view, result.Decision);
+        (_acquiringRule, _election) = result.Decision switch
+        {
+            Decision.AcquireLock => (EventInitiator.ForRule(result.RuleId), ElectionSummary.Describe(view)),
+            Decision.CreateFirstLock => (null, null),
+            _ => (_acquiringRule, _election),
+        };
+        return takeover;
+    }
+
+    private Takeover? TrackLock(NodeView view, ClusterState cluster)
+    {
+        var key = cluster.Leader;
+        var isNewKey = key is not null && (key.Name, key.FirstVersion) != (LastKey?.Name, LastKey?.FirstVersion);
+        if (cluster.Failover is { IsPresent: true } request)
+        {
+            _request = request;
+            var leader = isNewKey ? LastLeader?.Name ?? NodeName.None : cluster.LeaderName;
+            _requestSearch ??= new RequestSearch(RequestSubjects.ForLeaderChange(leader), view.At);
+        }
+
+        if (key is null)
+        {
+            TrackLoss(view);
+            return null;
+        }
+
+        LogNewLeader(view.Self, key.Name);
+        var takeover = isNewKey && _hasReadDcs ? DetectTakeover(view, key) : null;
+        (LastKey, _lastLoss, _election) = (key, null, null);
+        if (!cluster.Failover.IsPresent)
+        {
+            (_request, _requestSearch) = (null, null);
+        }
+
+        if (cluster.LeaderMember is { } member && (LastLeader is null || HasLeaderRole(member)))
+        {
+            (LastLeader, _firstLoss) = (member, null);
+        }
+
+        return takeover;
+    }
+
+    private static bool HasLeaderRole(Member member) =>
+        member.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
+
+    private void TrackLoss(NodeView view)
+    {
+        if (view.State.Dcs.Loss is not { } loss || loss == _lastLoss)
+        {
+            return;
+        }
+
+        (_firstLoss, _lastLoss) = (_firstLoss ?? loss, loss);
+        switch (loss.Cause)
+        {
+            case LockEndCause.Expired:
+                LogLeaderLeaseExpired(loss.Leader);
+                break;
+            case LockEndCause.Released when loss.Leader != view.Self: // This node logs its own release as a decision.
+                LogLeaderReleasedLock(loss.Leader);
+                break;
+            case LockEndCause.Unknown:
+                LogLeaderKeyDisappeared(loss.Leader);
+                break;
+        }
+    }
+
+    private void LogNewLeader(NodeName self, NodeName leader)
+    {
+        if (LastKey is not { Name: var previous } || previous == leader)
+        {
+            return;
+        }
+
+        if (leader == self && _lastLoss is { Cause: not LockEndCause.Released })
+        {
+            LogFailingOver(previous);
+        }
+        else
+        {
+            LogLeaderChanged(previous, leader);
+        }
+    }
+
+    private Takeover? DetectTakeover(NodeView view, LeaderKey key)
+    {
+        var isSelf = key.Name == view.Self;
+        var needsPromotion = isSelf && view.Settings.Standby is null && view.Sql() is not { InRecovery: false };
+        var isChange = LastLeader is null ? isSelf && _acquiringRule is not null : LastLeader.Name != key.Name;
+        if (!isChange && !(needsPromotion && LastLeader is not null))
+        {
+            return null;
+        }
+
+        EndPromotion(null);
+        _promotion = needsPromotion ? new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+
+        // Patroni keeps the schedule in a request that it is executing.
+        var request = _request?.ScheduledAt > view.Utc + view.Settings.LoopWait ? null : _request;
+        var isElected = isSelf && request is null;
+        return new Takeover(key.Name, LastLeader, view.At)
+        {
+            Loss = _firstLoss,
+            Request = request,
+            RequestSearch = request is null ? null : _requestSearch,
+            Rule = isElected ? _acquiringRule : null,
+            Election = isElected ? _election : null,
+            LeaseExpiry = view.LeaseExpiry,
+            Received = view.Position(),
+            LastCommit = view.Sql()?.ReplayedAt,
+            OwnStop = stops.LeaderStop,
+            Promotion = _promotion?.Task,
+        };
+    }
+
+    /// <summary>
+    /// A leader key can outlast a demotion, for example because a restart of etcd extends all leases. The DCS then
+    /// shows no leader change, so the promotion itself starts the takeover.
+    /// </summary>
+    private Takeover? DetectPromotionUnderKeptKey(NodeView view, RuleDecision result)
+    {
+        if (_promotion is not null || result.Decision is not Decision.StartJob { Job: JobSpec.Promote })
+        {
+            return null;
+        }
+
+        _promotion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        return new Takeover(view.Self, new Member { Name = view.Self }, view.At)
+        {
+            HasKeptLock = true,
+            Rule = EventInitiator.ForRule(result.RuleId),
+            OwnStop = stops.LeaderStop,
+            Promotion = _promotion.Task,
+        };
+    }
+
+    private void TrackPromotion(NodeView view, Decision decision)
+    {
+        if (_promotion is null)
+        {
+            return;
+        }
+
+        var isEnding = view.HasOtherLeader() || view.IsLeaderless() || decision is Decision.Exit;
+        if (view.Sql() is not { InRecovery: false } sql)
+        {
+            if (isEnding)
+            {
+                EndPromotion(_writableAt is { } at ? new PromotionTimes(at) : null);
+            }
+
+            return;
+        }
+
+        var isBlocked = sql.SynchronousStandbyNames.Length > 0 && !sql.WalSenders.Any(IsSynchronous);
+        if (!isBlocked || view.State.Server.CommitsLocallyByDefault)
+        {
+            EndPromotion(_writableAt is { } at ? new PromotionTimes(at, sql.QueriedAt) : new PromotionTimes(view.At));
+            return;
+        }
+
+        _writableAt ??= view.At;
+        if (isEnding || view.At >= _writableAt + view.Settings.Ttl)
+        {
+            EndPromotion(new PromotionTimes(_writableAt.Value, view.At, AreCommitsBlocked: true));
+        }
+    }
+
+    private static bool IsSynchronous(WalSender sender) =>
+        sender is { CanAcknowledge: true, SyncState: WalSenderSyncState.Sync or WalSenderSyncState.Quorum };
+
+    private void EndPromotion(PromotionTimes? times)
+    {
+        _promotion?.SetResult(times);
+        (_promotion, _writableAt) = (null, null);
+    }
+
+    [LoggerMessage(
+        EventId = 2014,
+        Level = LogLevel.Warning,
+        Message = "The lease of the leader {Leader} has expired or was revoked"
+    )]
+    private partial void LogLeaderLeaseExpired(NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2015,
+        Level = LogLevel.Information,
+        Message = "The leader {Leader} has released the leader lock"
+    )]
+    private partial void LogLeaderReleasedLock(NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2016,
+        Level = LogLevel.Warning,
+        Message = "The leader {Leader} has lost the leader lock; the DCS does not show whether its lease expired"
+    )]
+    private partial void LogLeaderKeyDisappeared(NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2017,
+        Level = LogLevel.Warning,
+        Message = "Failover: this node takes over from {Previous}, which lost the leader lock without a handover"
+    )]
+    private partial void LogFailingOver(NodeName previous);
+
+    [LoggerMessage(
+        EventId = 2018,
+        Level = LogLevel.Information,
+        Message = "The leader has changed from {Previous} to {Leader}"
+    )]
+    private partial void LogLeaderChanged(NodeName previous, NodeName leader);
+}

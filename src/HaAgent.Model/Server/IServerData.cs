@@ -1,0 +1,135 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Server;
+
+/// <summary>Creates, repairs and discards the data directory.</summary>
+/// <remarks>See <see cref="IPostgresServer"/> for errors, cancellation and deadlines.</remarks>
+public interface IServerData : IServerProbe
+{
+    /// <summary>
+    /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, the data directory is
+    /// removed or renamed.
+    /// </summary>
+    Task<StepResult> InitializeAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Completes a bootstrap after the first start: creates the superuser and the replication and rewind users, and
+    /// runs <c>post_bootstrap</c>.
+    /// </summary>
+    Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Creates a replica by trying the configured methods in order until one succeeds. If all fail, the data directory
+    /// is left empty.
+    /// </summary>
+    Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Collects the timeline history of <paramref name="leader"/> and the local WAL position for a divergence check.
+    /// </summary>
+    Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Copies the local WAL that the leader lacks to a place outside the data directory. The call is idempotent and is
+    /// safe while a standby runs. <see cref="RewindAsync"/> saves this WAL automatically.
+    /// </summary>
+    /// <param name="facts">The result of <see cref="CollectDivergenceFactsAsync"/>.</param>
+    /// <returns>Failure only if the WAL could not be saved and <c>haagent.diverged_wal.required</c> is on.</returns>
+    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Prepares a stopped server for pg_rewind without contacting the leader. A crashed server first runs crash
+    /// recovery, which may take hours.
+    /// </summary>
+    /// <returns>The reason why the server cannot be rewound; null if it can.</returns>
+    Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Runs pg_rewind against <paramref name="leader"/>, after any steps of <see cref="PrepareRewindAsync"/> that are
+    /// still needed.
+    /// </summary>
+    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
+    /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the
+    /// files are kept if the first replica creation method reuses them.
+    /// </summary>
+    Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken);
+}
+
+/// <summary>Describes how to create a replica.</summary>
+/// <param name="Source">The server to copy; if null, only methods that need no source server are tried.</param>
+/// <param name="ForceBaseBackup">Whether to use pg_basebackup regardless of the configured methods.</param>
+/// <param name="SystemIdentifier">
+/// The system identifier that the new data directory must have; empty if unknown.
+/// </param>
+public sealed record ReplicaCreationPlan(Upstream? Source, bool ForceBaseBackup = false, string SystemIdentifier = "");
+
+/// <summary>The inputs for deciding whether the local timeline has diverged from the leader's history.</summary>
+public sealed record DivergenceFacts
+{
+    /// <summary>Why the facts could not be collected; empty on success.</summary>
+    public string Error { get; init; } = "";
+    public string LeaderSystemIdentifier { get; init; } = "";
+    public bool LeaderInRecovery { get; init; }
+    public Timeline LeaderTimeline { get; init; }
+    public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
+    public WalPosition Local { get; init; }
+
+    /// <summary>
+    /// Whether the local timeline and the leader's timeline with the same ID are identical, judged by their switch
+    /// points and WAL records. Null if the leader has no such timeline or no WAL is left to compare.
+    /// </summary>
+    public bool? IsSameTimeline { get; init; }
+
+    /// <summary>
+    /// True if <see cref="Local"/> is the position of a standby, running or stopped. False if it is the position of a
+    /// primary's shutdown checkpoint.
+    /// </summary>
+    public bool LocalInRecovery { get; init; }
+
+    /// <summary>The end of the local shutdown checkpoint record; may be unknown.</summary>
+    public Lsn LocalEndOfCheckpoint { get; init; }
+
+    /// <summary>
+    /// Whether the running standby waits for an incomplete record at the switch point, and <c>pg_wal</c> now has the
+    /// files with which a restart skips that record.
+    /// </summary>
+    public bool IsTimelineSwitchPrepared { get; init; }
+}
+
+public enum RewindOutcome
+{
+    Done,
+
+    /// <summary>pg_rewind found that nothing had to be done.</summary>
+    NotNeeded,
+
+    /// <summary>The rewind failed although the leader was healthy, so a retry will not help.</summary>
+    Failed,
+
+    /// <summary>
+    /// Nothing was changed, and the cause may be temporary, such as an unreachable leader or a full disk. The rewind
+    /// will be retried.
+    /// </summary>
+    NotStarted,
+
+    /// <summary>pg_rewind is missing, or neither data checksums nor <c>wal_log_hints</c> are on.</summary>
+    NotPossible,
+}
+
+public sealed record RewindResult(RewindOutcome Outcome, string Detail);
+
+public enum DiscardReason
+{
+    /// <summary>This agent failed to finish creating the data directory.</summary>
+    CreationFailed,
+    RewindFailed,
+    DivergedTimelines,
+
+    /// <summary>An operator requested a reinitialization.</summary>
+    Requested,
+}

@@ -1,0 +1,175 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Server;
+
+/// <summary>Starts, promotes and stops the local server.</summary>
+/// <remarks>See <see cref="IPostgresServer"/> for errors, cancellation and deadlines.</remarks>
+public interface IServerLifecycle : IServerProbe
+{
+    /// <summary>
+    /// Writes the configuration and starts the postmaster, detached from the agent. Completes when the server accepts
+    /// connections, fails or times out.
+    /// </summary>
+    /// <param name="plan">The role and the upstream server.</param>
+    /// <param name="deadline">
+    /// Checked immediately before the process is created. If it has passed, the outcome is
+    /// <see cref="StartOutcome.DeadlinePassed"/>.
+    /// </param>
+    /// <param name="timeout">
+    /// How long to wait for connections to be accepted. After that, the outcome is
+    /// <see cref="StartOutcome.StillStarting"/>.
+    /// </param>
+    Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>
+    /// Requests a promotion through <c>pg_ctl</c>, which is killed at the deadline. Returns when the promotion has
+    /// finished, or 2 s after <c>pg_ctl</c> has ended. Use <see cref="WaitForControlStateAsync"/> to wait for the end
+    /// of recovery.
+    /// </summary>
+    /// <param name="next">
+    /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
+    /// other servers have used them.
+    /// </param>
+    Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken);
+
+    /// <summary>Runs <c>CHECKPOINT</c>. The step fails if it takes longer than <paramref name="timeout"/>.</summary>
+    Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Requests a fast shutdown through <c>pg_ctl</c> and returns at once. The postmaster is signaled directly if
+    /// <c>pg_ctl</c> fails, or has not finished after 5 s or half of the time until the deadline.
+    /// </summary>
+    /// <param name="deadline">When the caller will escalate the shutdown.</param>
+    void RequestFastShutdown(Instant deadline);
+
+    /// <summary>
+    /// Sends a shutdown signal directly to the postmaster, for fencing and for the escalation of a shutdown. A
+    /// single-user backend is never signaled.
+    /// </summary>
+    /// <returns>False if there is no postmaster.</returns>
+    bool Signal(StopMode mode);
+
+    /// <summary>
+    /// Suspends the postmaster, sends SIGKILL to all other processes of this server, and then kills the postmaster.
+    /// This is the last step of fencing.
+    /// </summary>
+    /// <remarks>If processes remain that cannot exit, <see cref="PostgresReading.IsKilled"/> becomes true.</remarks>
+    void Kill();
+
+    /// <summary>Waits until no postmaster is running in the data directory.</summary>
+    /// <returns>False if the deadline passes first.</returns>
+    Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Waits until no client backend is left or the postmaster has exited. Reads <c>/proc</c> and uses no SQL.
+    /// </summary>
+    /// <returns>False if the deadline passes first.</returns>
+    Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken);
+
+    /// <summary>Waits until <c>pg_control</c> shows one of <paramref name="states"/>.</summary>
+    /// <returns>False if the deadline passes first, or if the postmaster exits in another state.</returns>
+    Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>Returns what a shutdown in progress is waiting for.</summary>
+    Task<ShutdownWait> GetShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Terminates WAL senders that block a shutdown because their standbys have stopped receiving. Takes a few seconds.
+    /// </summary>
+    /// <remarks>
+    /// PostgreSQL itself would wait for <c>wal_sender_timeout</c>, and the cluster would accept no writes during that
+    /// time.
+    /// </remarks>
+    /// <param name="keepLast">Whether to spare the only remaining WAL sender, whose standby may yet recover.</param>
+    Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Reads what a handover or a rewind needs to know from <c>pg_control</c> and the last WAL records.
+    /// </summary>
+    /// <returns>The facts, or null if they cannot be read.</returns>
+    Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Archives the last WAL segment of a primary that has shut down, which contains the shutdown checkpoint. The data
+    /// directory becomes that of a standby, because no more WAL may be written to an archived segment. Does nothing if
+    /// archiving is off.
+    /// </summary>
+    Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken);
+}
+
+/// <summary>The shutdown modes of PostgreSQL. See "Shutting Down the Server" in the PostgreSQL manual.</summary>
+public enum StopMode
+{
+    /// <summary>SIGTERM: waits for clients to disconnect.</summary>
+    Smart,
+
+    /// <summary>SIGINT: aborts transactions, writes a shutdown checkpoint and exits.</summary>
+    Fast,
+
+    /// <summary>SIGQUIT: exits without a checkpoint. The next start runs crash recovery.</summary>
+    Immediate,
+}
+
+public enum StartOutcome
+{
+    Running,
+    StillStarting,
+    Failed,
+    DeadlinePassed,
+}
+
+public sealed record StartResult(StartOutcome Outcome, string Detail);
+
+/// <summary>Describes how to start the server.</summary>
+/// <param name="AsPrimary">True to start read-write, false to start in recovery.</param>
+/// <param name="Follow">The server to stream from; null for none.</param>
+/// <param name="ExpectedDirectory">If set, the start fails unless the data directory still has this identity.</param>
+/// <param name="SyncStandbyNames">
+/// For a primary, the initial <c>synchronous_standby_names</c>; null keeps the current value. See
+/// <see cref="IServerReplication.SetSyncStandbyNamesAsync"/>.
+/// </param>
+public sealed record StartPlan(
+    bool AsPrimary,
+    Upstream? Follow,
+    FileIdentity ExpectedDirectory = default,
+    string? SyncStandbyNames = null
+)
+{
+    /// <summary>
+    /// Whether the standby starts with an empty <c>restore_command</c> and <c>recovery_end_command</c>. The configured
+    /// commands return when the configuration is next applied.
+    /// </summary>
+    public bool SkipsRecoveryCommands { get; init; }
+}
+
+/// <summary>Data from <c>pg_control</c> and the last WAL records.</summary>
+/// <param name="FinalPosition">
+/// The LSN that a standby must have received to have every commit: the shutdown checkpoint, or the WAL switch record
+/// just before it if archiving forced one. Unknown unless the shutdown was clean.
+/// </param>
+/// <param name="MinimumRecoveryEnd">The minimum recovery point of a standby; otherwise unknown.</param>
+/// <param name="EndOfCheckpoint">
+/// The LSN at which the record after the shutdown checkpoint would begin; may be unknown.
+/// </param>
+/// <param name="HasChecksumsOrWalLogHints">
+/// Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.
+/// </param>
+public sealed record ControlFacts(
+    string SystemIdentifier,
+    ControlState State,
+    WalPosition Checkpoint,
+    Lsn FinalPosition,
+    WalPosition MinimumRecoveryEnd,
+    Lsn EndOfCheckpoint,
+    bool HasChecksumsOrWalLogHints
+);

@@ -1,0 +1,27 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Server;
+
+/// <summary>Reads and writes files in <c>pg_wal</c>.</summary>
+/// <remarks>See <see cref="IPostgresServer"/> for errors, cancellation and deadlines.</remarks>
+public interface IServerWal : IServerProbe
+{
+    /// <summary>Flushes the WAL of the stopped server to disk, and reads the first chunk of a range of it.</summary>
+    /// <returns>The chunk, which may end before <paramref name="finalLsn"/>; null if the WAL cannot be read.</returns>
+    Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Writes a chunk to <c>pg_wal</c> of the running standby and flushes it. After the last chunk, waits briefly for
+    /// the standby to replay the WAL.
+    /// </summary>
+    /// <returns>Failure if the server is not a standby, or if the chunk does not continue the local WAL.</returns>
+    Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken);
+
+    /// <summary>Reads the history file of a timeline.</summary>
+    /// <returns>The file's lines and modification time; null if the file does not exist.</returns>
+    Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken);
+}
+
+public sealed record HistoryFile(ImmutableArray<HistoryLine> Lines, DateTimeOffset ModifiedAt);
