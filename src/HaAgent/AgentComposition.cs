@@ -15,6 +15,7 @@ using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
@@ -406,14 +407,15 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Dcs = _dcs,
             Postgres = _postgres,
             RequestQueue = _requestQueue,
-            Events = _events,
+            NoteRequest = _events.NoteRequest,
+            RecordRequest = _events.RecordRequest,
             Clock = Clock,
             LoggerFactory = _log,
             LogQueueLength = () => _log.QueueLength,
             LogRecordsLost = () => _log.RecordsLost,
             DcsRoundTrips = () => _dcs.RoundTrips,
             Catalog = () => _postgres.Catalog,
-            Doctor = _doctor,
+            Endpoints = [new EventEndpoints(_events), new DoctorEndpoints(_doctor, _publishedStatus, Clock)],
             ReleaseMemory = ProcessResources.ReleaseMemory,
         };
         return new RestService(dependencies, _options.Rest, _settings.SetApiUrl);

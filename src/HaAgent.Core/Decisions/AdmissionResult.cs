@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
 
@@ -18,7 +19,7 @@ internal abstract record AdmissionResult
     public sealed record PollFirst(ImmutableArray<PeerAddress> Peers) : AdmissionResult;
 
     /// <summary>The running job must be canceled first.</summary>
-    public sealed record CancelJobFirst : AdmissionResult;
+    public sealed record CancelJobFirst(ReasonId Reason) : AdmissionResult;
 
     /// <summary>A job is being canceled, or the leader has just changed. The request is checked again soon.</summary>
     public sealed record Deferred : AdmissionResult;

@@ -35,6 +35,9 @@ internal sealed class RequestEffects(
     /// <summary>The unfinished requests whose job was aborted, each with the reason for its response.</summary>
     private readonly Dictionary<PendingRequest, string> _abortDetails = [];
 
+    /// <summary>The last request that started a job.</summary>
+    private (PendingRequest Request, RequestPlan.Run Plan)? _jobRequest;
+
     public void Admit(NodeView view, long id)
     {
         // Skip a request that the client has withdrawn: that client expects nothing to happen.
@@ -50,10 +53,10 @@ internal sealed class RequestEffects(
     /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)
     {
-        if (job is JobSpec.CheckPromotion check)
+        if (_jobRequest is var (request, plan) && ReferenceEquals(plan.Job, job))
         {
-            var (outcome, text) = PromotionCheck.ToResponse(result);
-            FindPending(check.RequestId)?.Finish(outcome, text);
+            var (outcome, text) = plan.Respond(result);
+            request.Finish(outcome, text);
         }
 
         if (result is JobResult.Aborted { PassedOver.IsEmpty: true } aborted)
@@ -117,33 +120,34 @@ internal sealed class RequestEffects(
                     switchover.AllowSlotLoss
                 );
                 break;
-            case OperatorRequest.Restart restart:
-                loop.Node.Apply(new OperationStarted(Restart.Create(view, pending.Id, restart.Timeout)));
-                break;
-            case OperatorRequest.ScheduleRestart schedule:
-                loop.Node.Apply(
-                    new RestartScheduled(schedule.Plan with { PostmasterStart = view.Sql()?.PostmasterStartTime })
-                );
-                pending.Finish(RequestOutcome.Scheduled, "Restart scheduled");
-                break;
-            case OperatorRequest.CancelRestart:
-                loop.Node.Apply(new RestartScheduled(Plan: null));
-                pending.Finish(RequestOutcome.Done, "scheduled restart deleted");
-                break;
-            case OperatorRequest.Reinitialize reinit:
-                loop.Node.Apply(new OperationStarted(new Reinitialization(reinit.FromLeader)));
-                pending.Finish(RequestOutcome.Done, "reinitialize started");
-                break;
-            case OperatorRequest.CheckPromotion:
-                // Only a standby leader admits this request, so there is a remote primary.
-                jobs.Start(new JobSpec.CheckPromotion(view.GetRemotePrimary()!, pending.Id));
-                break;
             case OperatorRequest.Failsafe failsafeRequest:
                 failsafe.GivePromise(pending, failsafeRequest);
                 break;
             case OperatorRequest.Failover failover:
                 await RequestLeaderChangeAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
                 break;
+
+            default:
+                Execute(pending, RequestAdmission.Plan(view, pending.Id, pending.Request));
+                break;
+        }
+    }
+
+    private void Execute(PendingRequest pending, RequestPlan? plan)
+    {
+        Invariant.Check(plan is not null, "every request has an effect");
+        if (plan is RequestPlan.Run run)
+        {
+            _jobRequest = (pending, run);
+            jobs.Start(run.Job);
+        }
+        else if (plan is RequestPlan.Apply apply)
+        {
+            loop.Node.Apply(apply.Event);
+            if (apply.Response is var (outcome, text))
+            {
+                pending.Finish(outcome, text);
+            }
         }
     }
 

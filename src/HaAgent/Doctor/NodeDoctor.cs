@@ -12,7 +12,6 @@ using HaAgent.Model.Values;
 using HaAgent.Net;
 using HaAgent.Postgres;
 using HaAgent.ProcessOptions;
-using HaAgent.Rest.Endpoints;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;

@@ -1,66 +1,15 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Events;
+using HaAgent.Logging;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Settings.Dynamic;
-using HaAgent.Model.Values;
-using HaAgent.Platform;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Metrics;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
-using HaAgent.Runtime.Requests;
-using HaAgent.Runtime.Status;
 
 namespace HaAgent.Rest;
-
-/// <summary>The components and data sources that the REST API uses.</summary>
-internal sealed record RestDependencies
-{
-    public required NodeName Name { get; init; }
-    public required string Scope { get; init; }
-    public required StatusCache PublishedStatus { get; init; }
-    public required IDcs Dcs { get; init; }
-    public required IServerWal Postgres { get; init; }
-    public required RequestQueue RequestQueue { get; init; }
-
-    /// <summary>The source of <c>/events</c>; null to treat that path like any unknown one.</summary>
-    public EventRecorder? Events { get; init; }
-    public required TimeProvider Clock { get; init; }
-    public required ILoggerFactory LoggerFactory { get; init; }
-
-    /// <summary>Returns the number of log records waiting to be written.</summary>
-    public required Func<int> LogQueueLength { get; init; }
-
-    /// <summary>Returns the number of log records lost since the agent started.</summary>
-    public required Func<long> LogRecordsLost { get; init; }
-
-    /// <summary>Returns the latency of individual DCS requests since the agent started.</summary>
-    public Func<DelayHistogram> DcsRoundTrips { get; init; } = static () => DelayHistogram.Empty;
-
-    /// <summary>
-    /// Returns the catalog of parameters that the local PostgreSQL server accepts; null if it is not known yet.
-    /// </summary>
-    public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
-
-    /// <summary>The source of the responses to <c>haagentctl doctor</c>. If it is null, they have status 503.</summary>
-    public IDoctorSource? Doctor { get; init; }
-
-    /// <summary>
-    /// How long a client may keep the HTTP server waiting. Must exceed one second, because Kestrel checks timeouts once
-    /// per second.
-    /// </summary>
-    public TimeSpan ClientTimeout { get; init; } = HttpListener.DefaultClientTimeout;
-
-    /// <inheritdoc cref="ListenerContext.OpenFileLimit"/>
-    public int OpenFileLimit { get; init; } = ProcessResources.GetOpenFileLimit();
-
-    /// <inheritdoc cref="ListenerContext.ReleaseMemory"/>
-    public Action ReleaseMemory { get; init; } = static () => { };
-}
 
 /// <summary>
 /// The running REST API. Connects the endpoints to a listener, and applies changed settings without a restart.
@@ -70,14 +19,12 @@ internal sealed class RestApi : IAsyncDisposable
     private readonly RestDependencies _dependencies;
     private readonly ILogger _logger;
     private readonly TlsAcceptor _tls;
-    private readonly ReplyWriter _writer;
-    private readonly ReplyWriter _secureWriter;
-    private readonly RestRouter _router;
+    private readonly RestPipeline _pipeline;
     private readonly CancellationTokenSource _stop = new();
-    private RestApiOptions _options;
+    private volatile RestApiOptions _options;
+    private volatile AccessRules? _access;
     private RestApiOptions? _pendingMove;
-    private HttpListener? _listener;
-    private bool _isUnprotected;
+    private HttpServer? _listener;
 
     private RestApi(RestDependencies dependencies, RestApiOptions options)
     {
@@ -85,10 +32,27 @@ internal sealed class RestApi : IAsyncDisposable
         _options = options;
         _logger = new ThrottledLogger(dependencies.LoggerFactory.CreateLogger("HaAgent.Rest"), dependencies.Clock);
         _tls = new TlsAcceptor(dependencies.Clock, _logger);
-        _writer = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpExtraHeaders);
-        _secureWriter = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpsExtraHeaders);
-        _router = CreateRouter(dependencies, _stop.Token);
+        var statusCache = new StatusResponseCache(
+            dependencies.PublishedStatus,
+            dependencies.Clock,
+            dependencies.LogQueueLength,
+            dependencies.LogRecordsLost
+        );
+        var status = CreateStatusEndpoints(statusCache, _stop.Token);
+        var failsafe = new FailsafeEndpoint(dependencies, statusCache);
+        _pipeline = new RestPipeline(() => (_options, Access), status, failsafe, dependencies.Clock, _logger);
+        Endpoints =
+        [
+            status,
+            failsafe,
+            new ConfigEndpoints(dependencies, status, _logger),
+            new OperatorEndpoints(dependencies, status, _logger),
+            new WalEndpoint(dependencies.Dcs, dependencies.Postgres),
+            .. dependencies.Endpoints,
+        ];
     }
+
+    public IReadOnlyList<IRestEndpoints> Endpoints { get; }
 
     /// <summary>The addresses on which the API listens.</summary>
     public IReadOnlyList<Uri> Addresses => _listener?.Addresses ?? [];
@@ -102,7 +66,7 @@ internal sealed class RestApi : IAsyncDisposable
     public TlsAcceptor Tls => _tls;
 
     /// <summary>The access rules in force. The web page uses them too.</summary>
-    public AccessRules Access => _router.Access!; // StartAsync has set them.
+    public AccessRules Access => _access!; // StartAsync has set them.
 
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
 
@@ -170,8 +134,6 @@ internal sealed class RestApi : IAsyncDisposable
         }
 
         ApplyAccessRules(access);
-        _writer.SetHeaders(GetServerHeader(options), options.HttpExtraHeaders);
-        _secureWriter.SetHeaders(GetServerHeader(options), options.HttpsExtraHeaders);
         var hasNewAddress = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
         _options = !hasNewAddress
             ? options
@@ -217,40 +179,17 @@ internal sealed class RestApi : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private RestRouter CreateRouter(RestDependencies dependencies, CancellationToken cancellationToken)
+    private StatusEndpoints CreateStatusEndpoints(StatusResponseCache statusCache, CancellationToken cancellationToken)
     {
-        var (dcs, clock) = (dependencies.Dcs, dependencies.Clock);
-        var statusCache = new StatusResponseCache(
-            dependencies.PublishedStatus,
-            clock,
-            dependencies.LogQueueLength,
-            dependencies.LogRecordsLost
-        );
-        var dcsRead = new CoalescedQuery<ClusterState>(
-            ReadDcsAsync,
-            () => statusCache.RetryTimeout,
-            clock,
-            cancellationToken
-        );
-        var status = new StatusEndpoints(
-            new ScopedMemberName(dependencies.Scope, dependencies.Name),
+        var (dcs, clock) = (_dependencies.Dcs, _dependencies.Clock);
+        return new StatusEndpoints(
+            new ScopedMemberName(_dependencies.Scope, _dependencies.Name),
             statusCache,
             dcs,
-            new FreshStatusProvider(statusCache, dependencies.Postgres, clock, cancellationToken),
-            dcsRead,
+            new FreshStatusProvider(statusCache, _dependencies.Postgres, clock, cancellationToken),
+            new CoalescedQuery<ClusterState>(ReadDcsAsync, () => statusCache.RetryTimeout, clock, cancellationToken),
             GetProcessStatistics
         );
-        var config = new ConfigEndpoints(dcs, clock, status, new ConfigValidator(dependencies.Catalog));
-        var dispatcher = new OperatorRequestDispatcher(dependencies.RequestQueue, clock);
-        var operators = new OperatorEndpoints(dispatcher, dcs, statusCache, status, clock, _logger);
-        var failsafe = new FailsafeEndpoint(dependencies.RequestQueue, statusCache, dcs, clock);
-        var restarts = new RestartEndpoints(dispatcher, statusCache, clock);
-        return new RestRouter(status, config, operators, restarts, failsafe, _logger)
-        {
-            Events = dependencies.Events is { } recorder ? new EventEndpoints(recorder) : null,
-            Wal = new WalEndpoint(dcs, dependencies.Postgres),
-            Doctor = new DoctorEndpoints(dependencies.Doctor, statusCache, _tls, clock, cancellationToken),
-        };
 
         async Task<ClusterState?> ReadDcsAsync()
         {
@@ -267,45 +206,46 @@ internal sealed class RestApi : IAsyncDisposable
             _tls.Current?.NotAfter
         );
 
-    private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)
+    private async Task<HttpServer> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
-        var context = new ListenerContext(
-            _router.RouteAsync,
-            _writer,
-            _secureWriter,
-            _tls,
-            _dependencies.Clock,
-            _dependencies.ClientTimeout
-        )
+        var (host, port) = (options.ListenHost, options.ListenPort);
+        var server = new HttpServer(
+            new("REST API", _tls, _dependencies.Clock, _logger)
+            {
+                AcceptsNonstandardRequests = true,
+                ClientTimeout = _dependencies.ClientTimeout,
+                ShutdownTimeout = TimeSpan.FromSeconds(1),
+                ReleaseMemory = _dependencies.ReleaseMemory,
+            }
+        );
+        try
         {
-            Logger = _logger,
-            OpenFileLimit = _dependencies.OpenFileLimit,
-            ReleaseMemory = _dependencies.ReleaseMemory,
-        };
-        var listener = await HttpListener.StartAsync(
-            (options.ListenHost, options.ListenPort),
-            options.RequestQueueSize,
-            context,
-            _dependencies.LoggerFactory,
-            cancellationToken
-        );
-        var scheme = _tls.Current is null ? "http" : "https";
-        RestLog.Listening(
-            _logger,
-            string.Join(", ", listener.Addresses.Select(url => $"{scheme}://{url.Host}:{url.Port}"))
-        );
-        return listener;
+            await server.StartAsync((host, port), app => _pipeline.Configure(app, Endpoints), cancellationToken);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            await server.DisposeAsync();
+
+            // The first part of the message is Patroni's wording.
+            throw new ConfigurationException(
+                $"Couldn't start a service on '{host}:{port}', please check your `restapi.listen` configuration"
+                    + $" ({e.GetBaseException().Message})"
+            );
+        }
+
+        var urls = server.Addresses.Select(url => $"{url.Scheme}://{url.Host}:{url.Port}");
+        RestLog.Listening(_logger, string.Join(", ", urls));
+        return server;
     }
 
     private void ApplyAccessRules(AccessRules access)
     {
-        _router.SetAccessRules(access);
-        if (!access.IsProtected && !_isUnprotected)
+        if (!access.IsProtected && _access is not { IsProtected: false })
         {
             RestLog.Unprotected(_logger);
         }
 
-        _isUnprotected = !access.IsProtected;
+        _access = access;
     }
 
     private RestTlsOptions? ApplyTls(RestTlsOptions? requested)
@@ -321,12 +261,4 @@ internal sealed class RestApi : IAsyncDisposable
             return _options.Tls;
         }
     }
-
-    private static string GetServerHeader(RestApiOptions options) =>
-        options.ServerTokens switch
-        {
-            ServerTokens.Minimal => $"Patroni/{ProductVersion.Patroni}",
-            ServerTokens.ProductOnly => "Patroni",
-            _ => $"HaAgent/{ProductVersion.Current}",
-        };
 }

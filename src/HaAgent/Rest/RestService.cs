@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Logging;
 using HaAgent.Model.Settings;
+using HaAgent.Rest.Endpoints;
 
 namespace HaAgent.Rest;
 

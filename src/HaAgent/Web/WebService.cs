@@ -1,5 +1,7 @@
+using System.Threading.RateLimiting;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Logging;
 using HaAgent.Rest;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.PeerClient;
@@ -18,7 +20,18 @@ namespace HaAgent.Web;
 internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, ILoggerFactory loggerFactory)
     : IAsyncDisposable
 {
+    public const int MaxConnections = 128;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>About 100 requests a second. A request can poll the members, so its cost is not only local.</summary>
+    private static readonly TokenBucketRateLimiterOptions RequestRate = new()
+    {
+        TokenLimit = 100,
+        TokensPerPeriod = 25,
+        ReplenishmentPeriod = TimeSpan.FromMilliseconds(250),
+        QueueLimit = int.MaxValue, // Each connection has at most one request.
+    };
 
     private readonly Lock _lock = new();
     private ActivePage? _active;
@@ -102,10 +115,31 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         var security = new WebSecurity(rest, page.Options, sources, page.Logger);
         var actions = new ActionRunner(monitor, page.Client, sources, page.Logger);
         var endpoints = new WebEndpoints(monitor, page.Clusters, actions, security, stoppingToken);
-        await using var listener = new WebListener(rest.Tls, security, sources.Clock, loggerFactory);
-        var urls = await listener.StartAsync(page.Options.Listen.GetValueOrDefault(), endpoints, stoppingToken);
-        WebLog.Listening(page.Logger, urls);
+        await using var rate = new TokenBucketRateLimiter(RequestRate);
+        await using var server = new HttpServer(
+            new("web page", rest.Tls, sources.Clock, page.Logger)
+            {
+                MaxConnections = MaxConnections,
+                MaxBodyBytes = 8 << 10,
+                AcceptInterval = TimeSpan.FromMilliseconds(10),
+                ConfigureJson = WebEndpoints.ConfigureJson,
+            }
+        );
+        await server.StartAsync(page.Options.Listen.GetValueOrDefault(), Configure, stoppingToken);
+        WebLog.Listening(page.Logger, string.Join(", ", server.Addresses));
         await monitor.RunAsync(stoppingToken);
+
+        void Configure(WebApplication application)
+        {
+            application.Use(
+                async (context, next) =>
+                {
+                    using var token = await rate.AcquireAsync(cancellationToken: context.RequestAborted);
+                    await security.HandleAsync(context, next);
+                }
+            );
+            endpoints.Map(application);
+        }
     }
 
     private sealed record ActivePage(

@@ -126,7 +126,7 @@ public class RestFloodTests : ClusterTestBase
             await socket.ConnectAsync(IPAddress.Loopback, port, timeout.Token);
             await socket.SendAsync("OPTIONS /primary HTTP/1.0\r\n\r\n"u8.ToArray(), timeout.Token);
             var count = await socket.ReceiveAsync(buffer, timeout.Token);
-            return Encoding.ASCII.GetString(buffer, 0, count) == "HTTP/1.0 200 OK\r\n\r\n";
+            return Encoding.ASCII.GetString(buffer, 0, count).StartsWith("HTTP/1.1 200 OK", StringComparison.Ordinal);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {

@@ -9,7 +9,7 @@ namespace HaAgent.Testing.Cluster;
 /// <param name="Errors">
 /// The lines about socket errors and about responses other than 2xx and 3xx, or an empty string if there were none.
 /// </param>
-public sealed record HttpLoadResult(string RequestsPerSecond, string MedianLatency, string P99Latency, string Errors)
+public sealed record HttpLoadResult(string RequestsPerSecond, string MedianLatency, string Errors)
 {
     public static async Task<HttpLoadResult> RunAsync(string url, int connections = 8, int seconds = 4)
     {
@@ -25,12 +25,7 @@ public sealed record HttpLoadResult(string RequestsPerSecond, string MedianLaten
             )
         ).EnsureSuccess();
         var lines = result.Out.Split('\n').Select(line => line.Trim()).ToArray();
-        return new HttpLoadResult(
-            GetValue("Requests/sec:"),
-            GetValue("50%"),
-            GetValue("99%"),
-            string.Join("; ", lines.Where(IsError))
-        );
+        return new HttpLoadResult(GetValue("Requests/sec:"), GetValue("50%"), string.Join("; ", lines.Where(IsError)));
 
         string GetValue(string title) =>
             lines.Single(line => line.StartsWith(title, StringComparison.Ordinal))[title.Length..].Trim();

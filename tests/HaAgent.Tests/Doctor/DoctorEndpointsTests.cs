@@ -1,6 +1,5 @@
 using HaAgent.Doctor;
 using HaAgent.Model.Doctor;
-using HaAgent.Rest.Endpoints;
 using HaAgent.Runtime.Status;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
@@ -91,7 +90,7 @@ public class DoctorEndpointsTests
         TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
             SecuredApi.ParseOptions(restapi),
-            doctor: _source
+            endpoints: status => [new DoctorEndpoints(_source, status, TestApiServer.Clock)]
         );
 
     private sealed class CountingSource : IDoctorSource

@@ -68,7 +68,7 @@ internal sealed class TestApiServer : IAsyncDisposable
         TimeProvider? clock = null,
         TimeSpan? clientTimeout = null,
         IParameterCatalog? catalog = null,
-        IDoctorSource? doctor = null
+        Func<StatusCache, IRestEndpoints[]>? endpoints = null
     )
     {
         var publishedStatus = new StatusCache();
@@ -89,9 +89,9 @@ internal sealed class TestApiServer : IAsyncDisposable
             Clock = clock ?? Clock,
             LogQueueLength = () => logQueueLength,
             LogRecordsLost = () => logRecordsLost,
-            ClientTimeout = clientTimeout ?? HttpListener.DefaultClientTimeout,
+            ClientTimeout = clientTimeout ?? HttpServerOptions.DefaultClientTimeout,
             Catalog = () => catalog,
-            Doctor = doctor,
+            Endpoints = endpoints?.Invoke(publishedStatus) ?? [],
         };
         var api = await RestApi.StartAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
         return new TestApiServer(api, publishedStatus, dcs, postgres, requestQueue);

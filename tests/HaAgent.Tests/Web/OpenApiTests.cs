@@ -1,8 +1,18 @@
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
+using HaAgent.Doctor;
+using HaAgent.Events;
+using HaAgent.Rest;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Endpoints;
+using HaAgent.Rest.Http;
 using HaAgent.Testing;
+using HaAgent.Tests.Support;
 using HaAgent.Web.Api;
-using HaAgent.Web.Hosting;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.OpenApi;
+using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.OpenApi;
 
@@ -13,48 +23,52 @@ public class OpenApiTests
 {
     private const string UpdateVariable = "HAAGENT_UPDATE_OPENAPI";
 
-    private static readonly string PublishedFile = Path.Join(
-        Checkout.RootDirectory,
-        "src/HaAgent/Web/Assets/openapi.json"
-    );
+    private const string Scheme = "restapi";
+
+    private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task PublishedDescriptionMatchesTheRoutes()
+    public async Task WebPageDescriptionMatchesTheRoutes()
     {
-        var generated = await GenerateAsync(TestContext.Current.CancellationToken);
-        if (Environment.GetEnvironmentVariable(UpdateVariable) == "1")
-        {
-            File.WriteAllText(PublishedFile, generated);
-        }
+        // No request is handled, so the routes need none of their dependencies.
+        var api = new WebEndpoints(null!, null!, null!, null!, TestToken);
+        var builder = HttpServer.CreateBuilder(WebEndpoints.ConfigureJson);
+        builder.Services.AddOpenApi(options => options.AddOperationTransformer(DescribePageOperation));
 
-        Assert.True(
-            File.ReadAllText(PublishedFile) == generated,
-            $"openapi.json is outdated. Run: {UpdateVariable}=1 dotnet test tests/HaAgent.Tests --filter OpenApiTests"
+        await AssertPublishedAsync("Web/Assets/openapi.json", "HaAgent web page", builder, api.Map);
+    }
+
+    [Fact]
+    public async Task RestDescriptionMatchesTheRoutes()
+    {
+        await using var rest = await TestApiServer.StartAsync(endpoints: status =>
+            [new EventEndpoints(null!), new DoctorEndpoints(null!, status, TestApiServer.Clock)]
+        );
+        var types = typeof(RestApi).Assembly.GetTypes().Where(type => type.IsClass);
+        Assert.Equal(types.Count(typeof(IRestEndpoints).IsAssignableFrom), rest.Api.Endpoints.Count);
+        var builder = HttpServer.CreateBuilder(json => json.TypeInfoResolver = new DefaultJsonTypeInfoResolver());
+        builder.Services.AddOpenApi(options => options.AddOperationTransformer(DescribeRestOperation));
+
+        await AssertPublishedAsync("Rest/openapi.json", "HaAgent REST API", builder, routes =>
+            rest.Api.Endpoints.ToList().ForEach(group => group.Map(routes.MapGroup("").WithTags(group.GetType().Name)))
         );
     }
 
-    private static async Task<string> GenerateAsync(CancellationToken cancellationToken)
+    private static async Task AssertPublishedAsync(
+        string file,
+        string title,
+        WebApplicationBuilder builder,
+        Action<WebApplication> map
+    )
     {
-        // No request is handled, so the routes need none of their dependencies.
-        var api = new WebEndpoints(null!, null!, null!, null!, cancellationToken);
-        var builder = WebListener.CreateBuilder(api);
-        builder.Services.AddOpenApi();
         await using var application = builder.Build();
-        api.Map(application);
+        map(application);
         application.Urls.Add("http://127.0.0.1:0");
-        await application.StartAsync(cancellationToken);
-
+        await application.StartAsync(TestToken);
         var provider = application.Services.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1");
-        var document = await provider.GetOpenApiDocumentAsync(cancellationToken);
-        document.Info = new() { Title = "HaAgent web page", Version = "1" };
+        var document = await provider.GetOpenApiDocumentAsync(TestToken);
+        document.Info = new() { Title = title, Version = "1" };
         document.Servers = [new() { Url = "." }];
-        AddAuthentication(document);
-        return await document.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1, cancellationToken) + "\n";
-    }
-
-    private static void AddAuthentication(OpenApiDocument document)
-    {
-        const string Scheme = "restapi";
         document.AddComponent<IOpenApiSecurityScheme>(
             Scheme,
             new OpenApiSecurityScheme
@@ -64,10 +78,81 @@ public class OpenApiTests
                 Description = "The credentials in restapi.authentication. restapi.verify_client also applies.",
             }
         );
-        var actions = document.Paths.Values.Select(path => path.Operations?.GetValueOrDefault(HttpMethod.Post));
-        foreach (var action in actions.OfType<OpenApiOperation>())
+        var generated = await document.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1, TestToken) + "\n";
+
+        var path = Path.Join(Checkout.RootDirectory, "src/HaAgent", file);
+        if (Environment.GetEnvironmentVariable(UpdateVariable) == "1")
         {
-            action.Security = [new() { [new OpenApiSecuritySchemeReference(Scheme, document)] = [] }];
+            File.WriteAllText(path, generated);
         }
+
+        Assert.True(
+            File.ReadAllText(path) == generated,
+            $"{file} is outdated. Run: {UpdateVariable}=1 dotnet test tests/HaAgent.Tests --filter OpenApiTests"
+        );
     }
+
+    private static Task DescribePageOperation(
+        OpenApiOperation operation,
+        OpenApiOperationTransformerContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Description.HttpMethod == "POST")
+        {
+            operation.Security = [new() { [new OpenApiSecuritySchemeReference(Scheme, context.Document)] = [] }];
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Adds the input that the handler parses itself, and the responses of the middleware.</summary>
+    private static Task DescribeRestOperation(
+        OpenApiOperation operation,
+        OpenApiOperationTransformerContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        var metadata = context.Description.ActionDescriptor.EndpointMetadata;
+        var input = metadata.OfType<EndpointInput>().LastOrDefault();
+        operation.Parameters = [.. (input?.Query ?? []).Select(name => CreateParameter(name, ParameterLocation.Query))];
+        if (context.Description.RelativePath!.Contains("check}", StringComparison.Ordinal))
+        {
+            operation.Parameters.Add(CreateParameter("check", ParameterLocation.Path));
+        }
+
+        if (input?.Body is { } example)
+        {
+            var json = new OpenApiMediaType
+            {
+                Schema = new OpenApiSchema { Type = JsonSchemaType.Object },
+                Example = JsonNode.Parse(example),
+            };
+            operation.RequestBody = new OpenApiRequestBody
+            {
+                Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = json },
+            };
+        }
+
+        if (metadata.OfType<AccessLevel>().LastOrDefault() != AccessLevel.Public)
+        {
+            operation.Security = [new() { [new OpenApiSecuritySchemeReference(Scheme, context.Document)] = [] }];
+            foreach (var code in (int[])[400, 401, 403, 429, 503])
+            {
+                var response = new OpenApiResponse { Description = ReasonPhrases.GetReasonPhrase(code) };
+                operation.Responses!.TryAdd($"{code}", response);
+            }
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private static OpenApiParameter CreateParameter(string name, ParameterLocation location) =>
+        new()
+        {
+            Name = name,
+            In = location,
+            Required = location == ParameterLocation.Path,
+            Schema = new OpenApiSchema { Type = JsonSchemaType.String },
+        };
 }

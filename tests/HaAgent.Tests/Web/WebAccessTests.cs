@@ -48,6 +48,7 @@ public class WebAccessTests
     [Theory]
     [InlineData("attacker.example", 403)]
     [InlineData("127.0.0.1.attacker.example:80", 403)]
+    [InlineData("a$b.attacker.example", 400)]
     [InlineData("xn--a.example", 403)]
     [InlineData("Proxy.example:8443", 200)]
     [InlineData("localhost:9", 200)]
@@ -58,7 +59,7 @@ public class WebAccessTests
         page.Apply(new() { Listen = ("127.0.0.1", page.Port), AllowedHosts = "other.example,proxy.example" });
         await page.WaitForLogAsync(LogLevel.Information, "The web page is at");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        http.DefaultRequestHeaders.Host = host;
+        http.DefaultRequestHeaders.TryAddWithoutValidation("Host", host);
 
         using var response = await http.GetAsync($"http://127.0.0.1:{page.Port}/api/access", Cancellation);
 

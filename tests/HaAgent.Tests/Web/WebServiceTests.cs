@@ -6,7 +6,7 @@ using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
-using HaAgent.Web.Hosting;
+using HaAgent.Web;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Web;
@@ -72,12 +72,12 @@ public class WebServiceTests
     public async Task LimitsConnections()
     {
         await using var page = await TestWebPage.StartAsync();
-        var clients = Enumerable.Range(0, WebListener.MaxConnections + 1).Select(_ => new TcpClient()).ToList();
+        var clients = Enumerable.Range(0, WebService.MaxConnections + 1).Select(_ => new TcpClient()).ToList();
         try
         {
             clients.ForEach(client => client.Connect(IPAddress.Loopback, page.Port));
 
-            await page.WaitForLogAsync(LogLevel.Warning, "maximum number of concurrent connections");
+            await page.WaitForLogAsync(LogLevel.Warning, "The web page is at its limit");
         }
         finally
         {

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 
@@ -24,7 +25,7 @@ internal static class PromotionCheck
         // divergence check is running, cancel it. Otherwise the node would stay busy and never admit this request.
         if (view.Job is { IsCancelRequested: false, Spec: JobSpec.CheckDivergence })
         {
-            return new AdmissionResult.CancelJobFirst();
+            return new AdmissionResult.CancelJobFirst(ReasonId.PromotionCheckCancelsJob);
         }
 
         return RequestAdmission.CheckBusy(view) ?? new AdmissionResult.Admitted();

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
@@ -44,7 +45,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
         var mayCancelJob = force || StalledStartup.Describe(view) is not null;
         if (mayCancelJob && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })
         {
-            return new AdmissionResult.CancelJobFirst();
+            return new AdmissionResult.CancelJobFirst(ReasonId.ReinitCancelsJob);
         }
 
         return RequestAdmission.CheckBusy(view, mayCancelJob) ?? new AdmissionResult.Admitted();

@@ -2,8 +2,21 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Requests;
+
+/// <summary>What an admitted request does on this node.</summary>
+internal abstract record RequestPlan
+{
+    /// <summary>Changes the state of the node.</summary>
+    /// <param name="Response">Null if the response follows when an operation has ended.</param>
+    public sealed record Apply(NodeEvent Event, (RequestOutcome Outcome, string Text)? Response) : RequestPlan;
+
+    /// <summary>Starts a job, and responds with its result.</summary>
+    public sealed record Run(JobSpec Job, Func<JobResult, (RequestOutcome Outcome, string Text)> Respond) : RequestPlan;
+}
 
 /// <summary>
 /// Decides whether a request from the REST API can be carried out now. If Patroni rejects a request in the same
@@ -28,6 +41,35 @@ internal static class RequestAdmission
             OperatorRequest.Restart restart => Restart.Evaluate(view, restart.Filter),
             OperatorRequest.CheckPromotion => PromotionCheck.Evaluate(view),
             _ => SwitchoverChecks.Evaluate(view, request),
+        };
+
+    /// <summary>Returns what an admitted request does; null if it needs the DCS or a file instead.</summary>
+    public static RequestPlan? Plan(NodeView view, long id, OperatorRequest request) =>
+        request switch
+        {
+            OperatorRequest.Restart restart => new RequestPlan.Apply(
+                new OperationStarted(Restart.Create(view, id, restart.Timeout)),
+                Response: null
+            ),
+            OperatorRequest.ScheduleRestart schedule => new RequestPlan.Apply(
+                new RestartScheduled(schedule.Plan with { PostmasterStart = view.Sql()?.PostmasterStartTime }),
+                (RequestOutcome.Scheduled, "Restart scheduled")
+            ),
+            OperatorRequest.CancelRestart => new RequestPlan.Apply(
+                new RestartScheduled(Plan: null),
+                (RequestOutcome.Done, "scheduled restart deleted")
+            ),
+            OperatorRequest.Reinitialize reinitialize => new RequestPlan.Apply(
+                new OperationStarted(new Reinitialization(reinitialize.FromLeader)),
+                (RequestOutcome.Done, "reinitialize started")
+            ),
+
+            // Only a standby leader admits this request, so there is a remote primary.
+            OperatorRequest.CheckPromotion => new RequestPlan.Run(
+                new JobSpec.CheckPromotion(view.GetRemotePrimary()!),
+                PromotionCheck.ToResponse
+            ),
+            _ => null,
         };
 
     /// <summary>Checks whether a job, fencing, or an operation is in progress on the local server.</summary>

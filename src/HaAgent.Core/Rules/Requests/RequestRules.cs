@@ -37,7 +37,10 @@ internal static class RequestRules
                 Candidates.PollTimeout,
                 ReasonId.RequestPollingCandidates
             ),
-            AdmissionResult.CancelJobFirst when view.Job is { } job => CancelJobFor(next, job),
+            AdmissionResult.CancelJobFirst cancel when view.Job is { } job => new CancelJob(
+                job.Id,
+                new Reason(cancel.Reason, new Facts { Text = job.Label })
+            ),
             AdmissionResult.Admitted => Admit(next),
             _ => null,
         };
@@ -49,34 +52,11 @@ internal static class RequestRules
         return new RejectRequest(request.Id, rejection.Outcome, rejection.Text, reason);
     }
 
-    private static CancelJob CancelJobFor(RequestView request, JobView job)
-    {
-        var reasonId =
-            request.Request is OperatorRequest.CheckPromotion
-                ? ReasonId.PromotionCheckCancelsJob
-                : ReasonId.ReinitCancelsJob;
-        return new CancelJob(job.Id, new Reason(reasonId, new Facts { Text = job.Label }));
-    }
-
     private static AdmitRequest Admit(RequestView request) =>
         request.Request is OperatorRequest.Failsafe { Leader: var leader }
             ? new AdmitRequest(request.Id, new Reason(ReasonId.FailsafeAcknowledged, new Facts { Node = leader }))
             : new AdmitRequest(
                 request.Id,
-                new Reason(ReasonId.RequestAdmitted, new Facts { Text = Describe(request.Request) })
+                new Reason(ReasonId.RequestAdmitted, new Facts { Text = request.Request.Description })
             );
-
-    private static string? Describe(OperatorRequest request) =>
-        request switch
-        {
-            OperatorRequest.Switchover => "a switchover",
-            OperatorRequest.Failover => "a failover",
-            OperatorRequest.Restart => "a restart",
-            OperatorRequest.ScheduleRestart => "a scheduled restart",
-            OperatorRequest.CancelRestart => "the cancellation of the scheduled restart",
-            OperatorRequest.Reinitialize => "a reinitialization",
-            OperatorRequest.CheckPromotion => "a check for missing commits",
-            OperatorRequest.Reload => "a reload",
-            _ => null,
-        };
 }

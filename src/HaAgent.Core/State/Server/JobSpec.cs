@@ -151,8 +151,7 @@ public abstract record JobSpec
     /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
     /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
-    /// <param name="RequestId">The ID of the operator's pending request, which receives the result.</param>
-    public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
+    public sealed record CheckPromotion(Upstream Source) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
     }

@@ -4,6 +4,7 @@ using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Rest.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Rest.AccessControl;
 
@@ -15,7 +16,7 @@ internal sealed class AccessRules
 {
     private static readonly HttpReply TooManyFailures = HttpReply.Text(429, "Too many failed logins") with
     {
-        AdditionalHeaderLines = "Retry-After: 1",
+        Headers = [("Retry-After", "1")],
     };
 
     private readonly RestApiOptions _options;
@@ -49,6 +50,10 @@ internal sealed class AccessRules
     public bool RequiresCredentials =>
         _expectedDigest is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
 
+    /// <summary>Returns the rules of a request to the REST API, even if a reload has replaced them.</summary>
+    public static AccessRules For(HttpRequest request) =>
+        request.HttpContext.Features.GetRequiredFeature<AccessRules>();
+
     public static async Task<AccessRules> LoadAsync(
         RestApiOptions options,
         TimeProvider clock,
@@ -66,12 +71,7 @@ internal sealed class AccessRules
     /// <c>restapi.allowlist_include_members</c> does not apply.
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
-    public async ValueTask<HttpReply?> AuthorizeAsync(
-        IClientRequest request,
-        ClusterState? cluster,
-        bool isFailsafe,
-        CancellationToken cancellationToken
-    )
+    public async ValueTask<HttpReply?> AuthorizeAsync(HttpRequest request, ClusterState? cluster, bool isFailsafe)
     {
         if (_origins.IsCrossOrigin(request))
         {
@@ -79,20 +79,13 @@ internal sealed class AccessRules
         }
 
         var allowedCluster = _options.AllowlistIncludeMembers && !isFailsafe ? cluster : null;
-        if (
-            RequiresAddressCheck(includeMembers: !isFailsafe)
-            && !await IsAddressAllowedAsync(request.RemoteAddress, allowedCluster, cancellationToken)
-        )
+        if (RequiresAddressCheck(includeMembers: !isFailsafe) && !await IsAddressAllowedAsync(request, allowedCluster))
         {
             return HttpReply.Text(403, "Access is denied");
         }
 
         var refusal = CheckCredentials(request);
-        if (
-            refusal == TooManyFailures
-            && isFailsafe
-            && await IsFromMemberHostAsync(request, cluster, cancellationToken)
-        )
+        if (refusal == TooManyFailures && isFailsafe && await IsFromMemberHostAsync(request, cluster))
         {
             // Another process on the leader's host must not be able to lock the leader out, so it is only slowed down.
             return HasPassword(request) ? null : TooManyFailures with { Delay = LoginLimiter.Interval };
@@ -103,7 +96,7 @@ internal sealed class AccessRules
 
     /// <summary>Returns the client's permissions for the dynamic configuration.</summary>
     /// <param name="isAuthorized">Whether <see cref="AuthorizeAsync"/> has allowed the request.</param>
-    public ConfigAccess GetConfigAccess(RestRequest request, bool isAuthorized) =>
+    public ConfigAccess GetConfigAccess(HttpRequest request, bool isAuthorized) =>
         new(
             CanSeeSecrets: RequiresCredentials && isAuthorized,
             CanChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
@@ -114,8 +107,8 @@ internal sealed class AccessRules
     /// Returns whether the client may read this member's logs and local settings. An unprotected API allows that only
     /// from loopback and from the hosts of the members. Call after <see cref="AuthorizeAsync"/>.
     /// </summary>
-    public async ValueTask<bool> MayReadFilesAsync(RestRequest request, ClusterState? cluster) =>
-        IsProtected || (!IsForwarded(request) && await IsFromMemberHostAsync(request, cluster, request.StoppingToken));
+    public async ValueTask<bool> MayReadFilesAsync(HttpRequest request, ClusterState? cluster) =>
+        IsProtected || (!IsForwarded(request) && await IsFromMemberHostAsync(request, cluster));
 
     /// <inheritdoc cref="OriginCheck.IsOwnHost"/>
     public bool IsOwnHost(string host) => _origins.IsOwnHost(host);
@@ -130,7 +123,7 @@ internal sealed class AccessRules
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> AuthorizeFailsafeAsync(
-        RestRequest request,
+        HttpRequest request,
         string memberName,
         ClusterState? cluster
     )
@@ -156,10 +149,14 @@ internal sealed class AccessRules
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =
             skipsAddressCheck
-            || await MemberHosts.MatchesAnyHostAsync(request.RemoteAddress, urls, request.StoppingToken);
+            || await MemberHosts.AnyAddressAsync(
+                urls,
+                host => MemberHosts.CanConnectFrom(host, request.GetAddress()),
+                request.GetStoppingToken()
+            );
         return isAdmitted
             ? null
-            : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
+            : HttpReply.Text(403, $"Access is denied: {request.GetAddress()} is not an address of this member");
     }
 
     private static List<string> GetPublishedUrls(string memberName, ClusterState cluster)
@@ -175,20 +172,20 @@ internal sealed class AccessRules
     /// Whether the request comes from a loopback address. Requests with forwarding headers do not count, because a
     /// local reverse proxy connects from loopback on behalf of other hosts.
     /// </summary>
-    private static bool IsFromLoopback(RestRequest request) =>
-        request.RemoteAddress is { } address && IPAddress.IsLoopback(address) && !IsForwarded(request);
+    private static bool IsFromLoopback(HttpRequest request) =>
+        IPAddress.IsLoopback(request.GetAddress()) && !IsForwarded(request);
 
-    private static bool IsForwarded(RestRequest request) =>
+    private static bool IsForwarded(HttpRequest request) =>
         (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))
             is not null;
 
     private bool RequiresAddressCheck(bool includeMembers) =>
         _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);
 
-    private HttpReply? CheckCredentials(IClientRequest request)
+    private HttpReply? CheckCredentials(HttpRequest request)
     {
         // The three error messages are Patroni's.
-        if (request.LacksCertificate)
+        if (request.GetSession().LacksCertificate)
         {
             return HttpReply.Text(403, "client certificate required");
         }
@@ -198,12 +195,12 @@ internal sealed class AccessRules
             return null;
         }
 
-        if (request.Authorization is null)
+        if (request.Headers.Authorization.FirstOrDefault() is null)
         {
             return Unauthorized("no auth header received");
         }
 
-        var (client, isCorrect) = (request.RemoteAddress ?? IPAddress.None, HasPassword(request));
+        var (client, isCorrect) = (request.GetAddress(), HasPassword(request));
         if (!_logins.TryAdmit(client, isCorrect))
         {
             return TooManyFailures;
@@ -218,39 +215,30 @@ internal sealed class AccessRules
         return Unauthorized("not authenticated");
     }
 
-    private bool HasPassword(IClientRequest request) =>
-        CryptographicOperations.FixedTimeEquals(ComputeDigest(request.Authorization ?? ""), _expectedDigest);
-
-    private static async ValueTask<bool> IsFromMemberHostAsync(
-        IClientRequest request,
-        ClusterState? cluster,
-        CancellationToken cancellationToken
-    ) =>
-        request.RemoteAddress is { } address
-        && (
-            IPAddress.IsLoopback(address)
-            || await MemberHosts.IsMemberAddressAsync(address, cluster ?? ClusterState.Empty, cancellationToken)
+    private bool HasPassword(HttpRequest request) =>
+        CryptographicOperations.FixedTimeEquals(
+            ComputeDigest(request.Headers.Authorization.FirstOrDefault() ?? ""),
+            _expectedDigest
         );
 
-    private async ValueTask<bool> IsAddressAllowedAsync(
-        IPAddress? address,
-        ClusterState? cluster,
-        CancellationToken cancellationToken
-    )
-    {
-        if (address is null)
-        {
-            return false;
-        }
+    private static async ValueTask<bool> IsFromMemberHostAsync(HttpRequest request, ClusterState? cluster) =>
+        IPAddress.IsLoopback(request.GetAddress()) || await IsMemberAddressAsync(request, cluster);
 
-        return await _allowlist.ContainsAsync(address, cancellationToken)
-            || (cluster is not null && await MemberHosts.IsMemberAddressAsync(address, cluster, cancellationToken));
-    }
+    private async ValueTask<bool> IsAddressAllowedAsync(HttpRequest request, ClusterState? cluster) =>
+        await _allowlist.ContainsAsync(request.GetAddress(), request.GetStoppingToken())
+        || await IsMemberAddressAsync(request, cluster);
+
+    private static ValueTask<bool> IsMemberAddressAsync(HttpRequest request, ClusterState? cluster) =>
+        MemberHosts.AnyAddressAsync(
+            cluster?.Members.Select(member => member.ApiUrl) ?? [],
+            request.GetAddress().Equals,
+            request.GetStoppingToken()
+        );
 
     private static HttpReply Unauthorized(string text) =>
         HttpReply.Text(401, text) with
         {
-            AdditionalHeaderLines = "WWW-Authenticate: Basic realm=\"Patroni\"",
+            Headers = [("WWW-Authenticate", "Basic realm=\"Patroni\"")],
         };
 
     private static byte[] ComputeDigest(string header) => SHA256.HashData(Encoding.Latin1.GetBytes(header));

@@ -21,7 +21,7 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
     public HttpReply CreateResponse(JsonObject document)
     {
         var shown = CanSeeSecrets ? document : SecretMask.Apply(document);
-        return HttpReply.Json(200, JsonText.SpacedBytes(shown)) with { AdditionalHeaderLines = HttpReply.NoSniff };
+        return HttpReply.Json(200, JsonText.SpacedBytes(shown));
     }
 
     /// <summary>

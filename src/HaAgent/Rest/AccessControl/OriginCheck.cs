@@ -27,7 +27,7 @@ internal sealed class OriginCheck(RestApiOptions options)
         || IPAddress.TryParse(host, out _)
         || _ownHostNames.Contains(host, StringComparer.OrdinalIgnoreCase);
 
-    public bool IsCrossOrigin(IClientRequest request)
+    public bool IsCrossOrigin(HttpRequest request)
     {
         if (request.GetHeader("Sec-Fetch-Site") is not (null or "same-origin" or "none"))
         {

@@ -1,143 +1,162 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
 
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. Both write the dynamic configuration directly to the DCS, and
-/// the HA loop sees the change through its DCS watch.
+/// Reads, checks and changes the dynamic configuration. A change is written directly to the DCS, and the HA loop sees
+/// it through its watch.
 /// </summary>
-internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status, ConfigValidator validator)
+internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
 {
-    public ConfigValidator Validator => validator;
+    private const string NoConfig = "The DCS has no valid dynamic configuration";
+    private const string Unconfirmed = "The DCS did not confirm the change. Check GET /config before you retry";
 
-    /// <summary>
-    /// Merges the patch into the stored document. Writes only if something changed, using compare-and-set.
-    /// </summary>
-    public async ValueTask<HttpReply> PatchAsync(
-        JsonElement body,
-        ConfigAccess access,
-        Action<JsonObject> beforeWrite,
-        CancellationToken cancellationToken
-    )
+    public void Map(IEndpointRouteBuilder routes)
     {
-        var deadline = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(deadline, cancellationToken);
-        if (reading is not DcsReading.Available { Cluster: var cluster })
-        {
-            return status.DcsUnavailableResponse();
-        }
-
-        if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } merged)
-        {
-            return HttpReply.ErrorPage(503);
-        }
-
-        var hadOnlyPause = merged.All(setting => setting.Key == "pause");
-        var patch = DynamicDocument.Parse(body) ?? [];
-        var isChanged = MergePatch.Apply(merged, patch);
-        if (access.AuthorizeChange(DynamicDocument.Parse(stored.Json), merged) is { } denied)
-        {
-            return denied;
-        }
-
-        if (validator.Validate(merged, DynamicDocument.Parse(stored.Json)) is { } rejection)
-        {
-            return rejection;
-        }
-
-        if (isChanged)
-        {
-            if (merged.Count == 0 && !hadOnlyPause)
-            {
-                // The members would mistake an empty document for data loss in the DCS, and restore the old settings
-                // (unless pause was the only one). Keep the document non-empty with a setting that has no effect.
-                merged["pause"] = false;
-            }
-
-            beforeWrite(merged);
-            var outcome = await dcs.WriteAsync(
-                DcsRecord.Config,
-                JsonText.Compact(merged),
-                stored.Version,
-                deadline,
-                cancellationToken
-            );
-            if (outcome == WriteOutcome.Conflict)
-            {
-                return HttpReply.ErrorPage(409);
-            }
-
-            if (outcome != WriteOutcome.Written)
-            {
-                return UnknownOutcomeResponse();
-            }
-        }
-
-        return access.CreateResponse(merged);
+        routes
+            .MapGet("/config", GetAsync)
+            .WithMetadata(AccessLevel.Public)
+            .DescribeJson("The dynamic configuration, with its secrets only after a login", 429, 502, 503);
+        var actions = routes.MapGroup("").WithMetadata(new EndpointInput("""{"ttl":30,"loop_wait":10}"""));
+        actions.MapPatch("/config", PatchAsync).DescribeJson("Change settings; null removes one", 409);
+        actions.MapPut("/config", PutAsync).DescribeJson("Replace the dynamic configuration", 502);
+        actions.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
     }
 
-    /// <summary>
-    /// Replaces the stored document. Uses compare-and-set only if the access check depends on the stored document.
-    /// </summary>
-    public async ValueTask<HttpReply> PutAsync(
-        JsonElement body,
-        ConfigAccess access,
-        Action<JsonObject> beforeWrite,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Any client may read the document, but only one that may change it sees its secrets.</summary>
+    private async Task<HttpReply> GetAsync(HttpRequest request)
     {
-        var deadline = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(deadline, cancellationToken);
-        if (reading is not DcsReading.Available { Cluster: var cluster })
+        var rules = AccessRules.For(request);
+        var refusal = rules.RequiresCredentials
+            ? await rules.AuthorizeAsync(request, status.GetRecentCluster(), isFailsafe: false)
+            : null;
+        if (refusal is { Code: not 401 } && request.Headers.Authorization.Count > 0)
+        {
+            RestLog.LoginRefused(logger, request.GetAddress(), refusal.Message);
+        }
+
+        if (refusal is { Code: 429 })
+        {
+            return refusal;
+        }
+
+        var access = rules.GetConfigAccess(request, isAuthorized: refusal is null);
+        if (await status.GetOrReadClusterAsync() is not { } cluster)
         {
             return status.DcsUnavailableResponse();
         }
 
-        var stored = cluster.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
-        var proposed = DynamicDocument.Parse(body) ?? [];
-        DcsVersion? expectedVersion = access.DependsOnStored(proposed)
+        return ParseStored(cluster) is { } stored ? access.CreateResponse(stored) : HttpReply.Text(502, NoConfig);
+    }
+
+    /// <summary>Merges the patch into the stored document, and writes a change with compare-and-set.</summary>
+    private async Task<HttpReply> PatchAsync(HttpRequest request)
+    {
+        var (patch, access) = ParseRequest(request);
+        var (cluster, deadline) = await status.ReadForUpdateAsync(request);
+        if (cluster.Config is not { } config || ParseStored(cluster) is not { } merged)
+        {
+            return HttpReply.Text(503, NoConfig);
+        }
+
+        var stored = ParseStored(cluster);
+        var hadOnlyPause = merged.All(setting => setting.Key == "pause");
+        var isChanged = MergePatch.Apply(merged, patch);
+        if ((access.AuthorizeChange(stored, merged) ?? Validate(stored, merged)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (merged.Count == 0 && !hadOnlyPause)
+        {
+            // The members would mistake an empty document for data loss in the DCS, and restore the old settings
+            // (unless pause was the only one). Keep the document non-empty with a setting that has no effect.
+            merged["pause"] = false;
+        }
+
+        var outcome = isChanged ? await WriteAsync(request, merged, config.Version, deadline) : WriteOutcome.Written;
+        return outcome switch
+        {
+            WriteOutcome.Written => access.CreateResponse(merged),
+            WriteOutcome.Conflict => HttpReply.Text(409, "The configuration was changed concurrently. Try again"),
+            _ => HttpReply.Text(503, Unconfirmed),
+        };
+    }
+
+    /// <summary>Replaces the stored document. Uses compare-and-set only if the access check depends on it.</summary>
+    private async Task<HttpReply> PutAsync(HttpRequest request)
+    {
+        var (proposed, access) = ParseRequest(request);
+        var (cluster, deadline) = await status.ReadForUpdateAsync(request);
+        var stored = ParseStored(cluster);
+        DcsVersion? version = access.DependsOnStored(proposed)
             ? cluster.Config?.Version ?? cluster.ConfigVersion
             : null;
-        if (access.AuthorizeChange(stored, proposed) is { } denied)
+        if ((access.AuthorizeChange(stored, proposed) ?? Validate(stored, proposed)) is { } refusal)
         {
-            return denied;
+            return refusal;
         }
 
-        if (validator.Validate(proposed, stored) is { } rejection)
-        {
-            return rejection;
-        }
-
-        if (stored is null || !JsonNode.DeepEquals(stored, proposed))
-        {
-            beforeWrite(proposed);
-            var outcome = await dcs.WriteAsync(
-                DcsRecord.Config,
-                JsonText.Compact(proposed),
-                expectedVersion,
-                deadline,
-                cancellationToken
-            );
-            if (outcome != WriteOutcome.Written)
-            {
-                return HttpReply.ErrorPage(502);
-            }
-        }
-
-        return access.CreateResponse(proposed);
+        var isStored =
+            JsonNode.DeepEquals(stored, proposed)
+            || await WriteAsync(request, proposed, version, deadline) == WriteOutcome.Written;
+        return isStored ? access.CreateResponse(proposed) : HttpReply.Text(502, Unconfirmed);
     }
 
-    /// <summary>Returns the stored configuration, or 502 if it is not a JSON object.</summary>
-    public static HttpReply CreateResponse(ConfigDocument config, ConfigAccess access) =>
-        DynamicDocument.Parse(config.Json) is { } stored ? access.CreateResponse(stored) : HttpReply.ErrorPage(502);
+    /// <remarks>An invalid configuration gets 422, which distinguishes it from a malformed request.</remarks>
+    private HttpReply Check(HttpRequest request)
+    {
+        var (document, access) = ParseRequest(request);
+        if (access.DescribeForbiddenSettings(stored: null, document) is { } reason)
+        {
+            return HttpReply.Text(422, reason);
+        }
 
-    private static HttpReply UnknownOutcomeResponse() =>
-        HttpReply.Text(503, "The DCS did not confirm the change. Check GET /config before you retry");
+        if (agent.Catalog() is not { } catalog)
+        {
+            return HttpReply.Text(503, "This member has not read the parameter catalog of its server yet");
+        }
+
+        var invalid = CheckedConfig.Validate(document, catalog: catalog).Invalid;
+        return CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid");
+    }
+
+    /// <summary>
+    /// Validates the settings that a request changes. Invalid values that are already stored are tolerated, so that a
+    /// cluster can always be paused, and a tool can send its whole configuration again.
+    /// </summary>
+    private HttpReply? Validate(JsonObject? stored, JsonObject document)
+    {
+        var changes = DynamicDocument.CreatePatch(stored ?? [], document);
+        var invalid = CheckedConfig.Validate(document, catalog: agent.Catalog()).Invalid;
+        return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(changes))]);
+    }
+
+    private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version, Instant deadline)
+    {
+        agent.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
+        var json = JsonText.Compact(config);
+        return agent.Dcs.WriteAsync(DcsRecord.Config, json, version, deadline, request.GetStoppingToken());
+    }
+
+    private static (JsonObject Body, ConfigAccess Access) ParseRequest(HttpRequest request)
+    {
+        var body = DynamicDocument.Parse(RequestBody.Parse(request)) ?? [];
+        return (body, AccessRules.For(request).GetConfigAccess(request, isAuthorized: true));
+    }
+
+    private static JsonObject? ParseStored(ClusterState cluster) =>
+        cluster.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
+
+    private static HttpReply? CreateRejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
+        invalid.Count == 0 ? null : HttpReply.Text(code, string.Join('\n', invalid.Select(setting => setting.Message)));
 }

@@ -17,12 +17,7 @@ namespace HaAgent.Rest.Endpoints;
 /// Handles <c>POST /failsafe</c>. A leader that cannot reach the DCS sends this request to every member. By
 /// acknowledging the request, this member promises not to take the leader lock for <c>ttl</c> seconds.
 /// </summary>
-internal sealed class FailsafeEndpoint(
-    RequestQueue requestQueue,
-    StatusResponseCache statusCache,
-    IDcs dcs,
-    TimeProvider clock
-)
+internal sealed class FailsafeEndpoint(RestDependencies agent, StatusResponseCache statusCache) : IRestEndpoints
 {
     /// <summary>
     /// How long to wait for the HA loop. The leader waits only 2 s for the response. A promise made after that would
@@ -33,24 +28,26 @@ internal sealed class FailsafeEndpoint(
     /// <summary>Whether <c>failsafe_mode</c> is on. Otherwise every request is refused.</summary>
     public bool IsEnabled => statusCache.Status is { Settings.Failsafe: true };
 
-    public async ValueTask<HttpReply> HandleAsync(RestRequest request, AccessRules access)
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes
+            .MapPost("/failsafe", HandleAsync)
+            .WithMetadata(AccessLevel.Failsafe, new EndpointInput("""{"name":"a"}"""))
+            .Describe("Promise the named leader not to take the leader lock", 200, 500, 502);
+
+    private async Task<HttpReply> HandleAsync(HttpRequest request)
     {
         if (statusCache.Status is not { Settings: { Failsafe: true, Ttl: var ttl } })
         {
-            return HttpReply.ErrorPage(502);
+            return HttpReply.Text(502, "failsafe_mode is off");
         }
 
-        var (body, refusal) = await RequestBody.ReadAsync(request);
-        if (body is null)
+        var body = RequestBody.Parse(request);
+        if (ReadLeaderName(body) is not { } leaderName)
         {
-            return refusal!; // ReadAsync returns either a body or a refusal.
+            return HttpReply.Text(400, "Invalid request body: name must be the name of the leader");
         }
 
-        if (ReadLeaderName(body.Value) is not { } leaderName)
-        {
-            return HttpReply.ErrorPage(400);
-        }
-
+        var access = AccessRules.For(request);
         if (await access.AuthorizeFailsafeAsync(request, leaderName, GetLastKnownCluster()) is { } denied)
         {
             return denied;
@@ -58,10 +55,10 @@ internal sealed class FailsafeEndpoint(
 
         var failsafeRequest = new OperatorRequest.Failsafe(new NodeName(leaderName), ttl)
         {
-            Slots = SlotPositionsRecord.Read(body.Value),
+            Slots = SlotPositionsRecord.Read(body),
         };
-        return requestQueue.TryEnqueue(failsafeRequest) is { } pending
-            ? await WaitForLoopAsync(pending, ttl, request.StoppingToken)
+        return agent.RequestQueue.TryEnqueue(failsafeRequest) is { } pending
+            ? await WaitForLoopAsync(pending, ttl, request.GetStoppingToken())
             : OperatorRequestDispatcher.QueueFullResponse();
     }
 
@@ -79,7 +76,9 @@ internal sealed class FailsafeEndpoint(
     /// Returns the last known cluster state, however old, because a DCS outage can last longer than <c>ttl</c>.
     /// </summary>
     public ClusterState? GetLastKnownCluster() =>
-        (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
+        (agent.Dcs.Latest as DcsReading.Available)?.Cluster
+        ?? statusCache.Status?.Cluster
+        ?? statusCache.Status?.LastCluster;
 
     private async Task<HttpReply> WaitForLoopAsync(
         PendingRequest pending,
@@ -89,7 +88,7 @@ internal sealed class FailsafeEndpoint(
     {
         try
         {
-            return await pending.Finished.WaitAsync(LoopTimeout, clock, cancellationToken) switch
+            return await pending.Finished.WaitAsync(LoopTimeout, agent.Clock, cancellationToken) switch
             {
                 RequestStatus.Finished { Outcome: RequestOutcome.Done } done => Acknowledge(done, ttl),
                 RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),
@@ -104,21 +103,14 @@ internal sealed class FailsafeEndpoint(
         }
     }
 
-    private HttpReply Acknowledge(RequestStatus.Finished done, TimeSpan ttl) =>
-        OutcomeReply.Create(done.Outcome, done.Text) with
-        {
-            AdditionalHeaderLines = BuildHeaders(ttl),
-        };
-
     /// <summary>
-    /// Returns the <c>ttl</c> header and, if this node's WAL position is known, the <c>lsn</c> header. The <c>ttl</c>
-    /// header gives the duration of the promise in seconds. A Patroni leader ignores that header.
+    /// Adds this node's WAL position, if it is known, and the duration of the promise in seconds. A Patroni leader
+    /// ignores the duration.
     /// </summary>
-    private string BuildHeaders(TimeSpan ttl)
+    private HttpReply Acknowledge(RequestStatus.Finished done, TimeSpan ttl)
     {
-        var ttlHeader = string.Create(CultureInfo.InvariantCulture, $"ttl: {ttl.TotalSeconds}");
-        return statusCache.GetNodeState()?.Sql?.Position is { IsKnown: true } position
-            ? string.Create(CultureInfo.InvariantCulture, $"lsn: {position.Value}\r\n{ttlHeader}")
-            : ttlHeader;
+        var lsn = statusCache.GetNodeState()?.Sql?.Position is { IsKnown: true } position ? $"{position.Value}" : null;
+        var seconds = ttl.TotalSeconds.ToString(CultureInfo.InvariantCulture);
+        return OutcomeReply.Create(done.Outcome, done.Text) with { Headers = [("lsn", lsn), ("ttl", seconds)] };
     }
 }

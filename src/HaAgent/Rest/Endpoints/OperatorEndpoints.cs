@@ -1,109 +1,120 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
-using HaAgent.Rest.Status;
 
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles requests to reload, switch over, fail over, and check whether a standby cluster can be promoted. This class
-/// forwards them to the HA loop, which decides and acts. Only the cancellation of a scheduled switchover is written
-/// directly to the DCS.
+/// Forwards the requests of operators to the HA loop, which decides and acts. Only the cancellation of a scheduled
+/// switchover is written directly to the DCS.
 /// </summary>
-internal sealed class OperatorEndpoints(
-    OperatorRequestDispatcher dispatcher,
-    IDcs dcs,
-    StatusResponseCache statusCache,
-    StatusEndpoints status,
-    TimeProvider clock,
-    ILogger logger
-)
+internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
 {
-    public HttpReply Reload(RequestOrigin origin) =>
-        dispatcher.TryPost(new OperatorRequest.Reload { Origin = origin })
-            ? HttpReply.Text(202, "reload scheduled")
-            : OperatorRequestDispatcher.QueueFullResponse();
+    private readonly OperatorRequestDispatcher _loop = new(agent.RequestQueue, agent.Clock);
 
-    /// <summary>
-    /// <c>POST /switchover</c> and <c>POST /failover</c>. An accepted request continues even if the client disconnects.
-    /// </summary>
-    public async ValueTask<HttpReply> SwitchoverAsync(RestRequest request, bool isFailover)
+    private bool IsPaused => agent.PublishedStatus.Latest?.IsPaused == true;
+
+    public void Map(IEndpointRouteBuilder routes)
     {
-        var (body, refusal) = await RequestBody.ReadAsync(request);
-        if (body is null)
-        {
-            return refusal!; // ReadAsync returns either a body or a refusal.
-        }
+        routes
+            .MapPost("/switchover", (HttpRequest request) => SwitchoverAsync(request, isFailover: false))
+            .Describe("Move the leader role, now or at a given time", 200, 202, 412, 422)
+            .WithMetadata(new EndpointInput("""{"leader":"a","candidate":"b","scheduled_at":"2099-01-01T03:00Z"}"""));
+        routes.MapDelete("/switchover", CancelSwitchoverAsync).Describe("Cancel a scheduled switchover", 200, 404, 409);
+        routes
+            .MapPost("/failover", (HttpRequest request) => SwitchoverAsync(request, isFailover: true))
+            .Describe("Promote a member, even if there is no leader", 200, 412)
+            .WithMetadata(new EndpointInput("""{"candidate":"b"}"""));
+        routes
+            .MapPost("/restart", RestartAsync)
+            .Describe("Restart PostgreSQL, now or at a given time", 200, 202, 409, 422, 500)
+            .WithMetadata(new EndpointInput("""{"schedule":"2099-01-01T03:00Z","restart_pending":true}"""));
+        routes.MapDelete("/restart", CancelRestartAsync).Describe("Cancel a scheduled restart", 200, 404);
+        routes
+            .MapPost("/reinitialize", ReinitializeAsync)
+            .Describe("Start to replace the data directory of this replica", 200)
+            .WithMetadata(new EndpointInput("""{"force":false,"from_leader":false}"""));
+        routes.MapPost("/reload", Reload).Describe("Read the local configuration again", 202);
+        routes
+            .MapPost("/check-promotion", CheckPromotionAsync)
+            .Describe("Whether this standby cluster has every commit of its source", 200, 412);
 
-        var isPaused = statusCache.Status?.IsPaused == true;
-        var parsed = SwitchoverRequestParser.Parse(isFailover, body.Value, isPaused, clock.GetUtcNow());
-        if (parsed.IsFailoverWithLeader)
+        // Patroni acts on this request only on Windows.
+        routes.MapPost("/sigterm", () => HttpReply.Text(202, "shutdown scheduled")).Describe("Has no effect", 202);
+        routes.MapPost("/citus", RestPipeline.Unsupported).ExcludeFromDescription();
+        routes.MapPost("/mpp", RestPipeline.Unsupported).ExcludeFromDescription();
+    }
+
+    private HttpReply Reload(HttpRequest request) =>
+        agent.RequestQueue.TryEnqueue(new OperatorRequest.Reload { Origin = request.GetOrigin() }) is null
+            ? OperatorRequestDispatcher.QueueFullResponse()
+            : HttpReply.Text(202, "reload scheduled");
+
+    private Task<HttpReply> SwitchoverAsync(HttpRequest request, bool isFailover)
+    {
+        var body = RequestBody.Parse(request);
+        var change = SwitchoverRequestParser.Parse(isFailover, body, IsPaused, agent.Clock.GetUtcNow());
+        if (isFailover && change is OperatorRequest.Switchover)
         {
             RestLog.FailoverWithLeader(logger);
         }
 
-        return parsed.Request is null
-            ? HttpReply.Text(parsed.Code, parsed.Text)
-            : await WaitForOutcomeAsync(parsed.Request with { Origin = request.GetOrigin() }, request.StoppingToken);
+        var loopWait = (agent.PublishedStatus.Latest?.Settings ?? HaSettings.Default).LoopWait;
+        var seconds = Math.Max(10, (long)loopWait.TotalSeconds) * 2;
+        var name = change is OperatorRequest.Failover ? "Failover" : "Switchover";
+        var timeoutText = $"{name} status unknown after {seconds} seconds; operation may still be in progress";
+        return _loop.SendAsync(request, change, (TimeSpan.FromSeconds(seconds), timeoutText));
     }
 
-    /// <summary>
-    /// <c>POST /check-promotion</c>: returns 200 if this standby cluster has every commit of the cluster that it
-    /// replicates from, and 412 if it does not.
-    /// </summary>
-    public ValueTask<HttpReply> CheckPromotionAsync(CancellationToken cancellationToken) =>
-        dispatcher.SendAsync(new OperatorRequest.CheckPromotion(), timeout: null, cancellationToken);
-
-    /// <summary>
-    /// <c>DELETE /switchover</c>: cancels a scheduled switchover. An immediate one cannot be canceled.
-    /// </summary>
-    public async ValueTask<HttpReply> CancelSwitchoverAsync(CancellationToken cancellationToken)
+    private async Task<HttpReply> CancelSwitchoverAsync(HttpRequest request)
     {
-        var deadline = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(deadline, cancellationToken);
-        if (reading is not DcsReading.Available { Cluster: var cluster })
-        {
-            return status.DcsUnavailableResponse();
-        }
-
+        var (cluster, deadline) = await status.ReadForUpdateAsync(request);
         if (!cluster.Failover.IsScheduled && !cluster.IsUnreadable(DcsRecord.Failover))
         {
             return HttpReply.Text(404, "no switchover is scheduled");
         }
 
-        // Like Patroni, write an empty object instead of deleting the failover key, because Patroni members watch for a
-        // changed value.
-        var outcome = await dcs.WriteAsync(
-            DcsRecord.Failover,
-            "{}",
-            cluster.Failover.Version,
-            deadline,
-            cancellationToken
-        );
-        return outcome switch
+        // Write an empty object instead of deleting the key, because Patroni members watch for a changed value.
+        var version = cluster.Failover.Version;
+        switch (await agent.Dcs.WriteAsync(DcsRecord.Failover, "{}", version, deadline, request.GetStoppingToken()))
         {
-            WriteOutcome.Written => HttpReply.Text(200, "scheduled switchover deleted"),
-            WriteOutcome.Conflict => HttpReply.ErrorPage(409),
-            _ => HttpReply.Text(503, "The DCS did not confirm the change. Check GET /cluster before you retry"),
-        };
+            case WriteOutcome.Written:
+                agent.RecordRequest("the scheduled switchover was canceled", request.GetOrigin());
+                return HttpReply.Text(200, "scheduled switchover deleted");
+            case WriteOutcome.Conflict:
+                return HttpReply.Text(409, "The switchover was changed concurrently. Try again");
+            default:
+                return HttpReply.Text(503, "The DCS did not confirm the change. Check GET /cluster before you retry");
+        }
     }
 
-    private ValueTask<HttpReply> WaitForOutcomeAsync(OperatorRequest request, CancellationToken cancellationToken)
+    /// <summary>Responds to an immediate restart only when it has finished, however long that takes.</summary>
+    private Task<HttpReply> RestartAsync(HttpRequest request)
     {
-        var loopWait = (statusCache.Status?.Settings ?? HaSettings.Default).LoopWait;
-        var timeout = TimeSpan.FromSeconds(Math.Max(10, Math.Floor(loopWait.TotalSeconds)) * 2);
-        return dispatcher.SendAsync(request, (timeout, FormatTimeoutMessage(request, timeout)), cancellationToken);
+        var body = RequestBody.ParseOptional(request);
+        return _loop.SendAsync(request, RestartRequestParser.Parse(body, IsPaused, agent.Clock.GetUtcNow()));
     }
 
-    private static string FormatTimeoutMessage(OperatorRequest request, TimeSpan timeout) =>
-        string.Create(
-            System.Globalization.CultureInfo.InvariantCulture,
-            $"{GetOperationName(request)} status unknown after {timeout.TotalSeconds:0} seconds; operation may still be in progress"
-        );
+    private Task<HttpReply> CancelRestartAsync(HttpRequest request) =>
+        _loop.SendAsync(request, new OperatorRequest.CancelRestart());
 
-    private static string GetOperationName(OperatorRequest request) =>
-        request is OperatorRequest.Failover ? "Failover" : "Switchover";
+    private Task<HttpReply> ReinitializeAsync(HttpRequest request)
+    {
+        var body = RequestBody.ParseOptional(request);
+        var reinitialize = new OperatorRequest.Reinitialize(IsFlagSet(body, "force"), IsFlagSet(body, "from_leader"));
+        return _loop.SendAsync(request, reinitialize);
+    }
+
+    private Task<HttpReply> CheckPromotionAsync(HttpRequest request) =>
+        _loop.SendAsync(request, new OperatorRequest.CheckPromotion());
+
+    private static bool IsFlagSet(JsonElement? body, string name) =>
+        body is not null
+        && body.Value.TryGetProperty(name, out var value)
+        && ValueParsers.ParseBool(JsonNode.Parse(value.GetRawText())) == true;
 }

@@ -14,10 +14,6 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
     /// <summary>After a leader change, the HA loop waits up to 10 s for a candidate to become ready.</summary>
     private static readonly TimeSpan LeaderChangeAcceptTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Queues a request without waiting for the result.</summary>
-    /// <returns>False if the queue is full.</returns>
-    public bool TryPost(OperatorRequest request) => requestQueue.TryEnqueue(request) is not null;
-
     /// <summary>
     /// Queues a request and returns its result as an HTTP response. Returns 503 if the queue is full, or if the HA loop
     /// does not evaluate the request in time.
@@ -26,13 +22,13 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
     /// How long to wait for an accepted request to finish, and the text of the 503 response if the request takes
     /// longer; null waits indefinitely.
     /// </param>
-    public async ValueTask<HttpReply> SendAsync(
+    public async Task<HttpReply> SendAsync(
+        HttpRequest http,
         OperatorRequest request,
-        (TimeSpan Duration, string Text)? timeout,
-        CancellationToken cancellationToken
+        (TimeSpan Duration, string Text)? timeout = null
     )
     {
-        if (requestQueue.TryEnqueue(request) is not { } pending)
+        if (requestQueue.TryEnqueue(request with { Origin = http.GetOrigin() }) is not { } pending)
         {
             return QueueFullResponse();
         }
@@ -43,10 +39,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
 
         // If the HA loop has not evaluated the request within that time, withdraw the request. Otherwise both the
         // request and the client's retry could run, and a second reinitialize would delete the new base backup.
-        if (
-            await WaitWithTimeoutAsync(pending.Evaluated, acceptTimeout, cancellationToken) is null
-            && pending.Withdraw()
-        )
+        if (await WaitAsync(pending.Evaluated, acceptTimeout, http) is null && pending.Withdraw())
         {
             return HttpReply.Text(
                 503,
@@ -54,19 +47,10 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             );
         }
 
-        if (await pending.Evaluated is RequestStatus.Rejected refused)
-        {
-            return OutcomeReply.Create(refused.Outcome, refused.Text);
-        }
-
-        return await WaitWithTimeoutAsync(
-            pending.Finished,
-            timeout?.Duration ?? Timeout.InfiniteTimeSpan,
-            cancellationToken
-        ) switch
+        return await WaitAsync(pending.Finished, timeout?.Duration ?? Timeout.InfiniteTimeSpan, http) switch
         {
             RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),
-            RequestStatus.Rejected rejectedLater => OutcomeReply.Create(rejectedLater.Outcome, rejectedLater.Text),
+            RequestStatus.Rejected rejected => OutcomeReply.Create(rejected.Outcome, rejected.Text),
             _ => HttpReply.Text(503, timeout!.Value.Text), // Only a wait with a timeout gets here.
         };
     }
@@ -75,15 +59,11 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         HttpReply.Text(503, "Too many requests are waiting for the HA loop; try again later");
 
     /// <returns>Null on timeout.</returns>
-    private async Task<RequestStatus?> WaitWithTimeoutAsync(
-        Task<RequestStatus> statusTask,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
+    private async Task<RequestStatus?> WaitAsync(Task<RequestStatus> statusTask, TimeSpan timeout, HttpRequest http)
     {
         try
         {
-            return await statusTask.WaitAsync(timeout, clock, cancellationToken);
+            return await statusTask.WaitAsync(timeout, clock, http.GetStoppingToken());
         }
         catch (TimeoutException)
         {

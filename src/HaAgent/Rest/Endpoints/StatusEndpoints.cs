@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Rest.AccessControl;
@@ -23,7 +24,7 @@ internal sealed class StatusEndpoints(
     FreshStatusProvider freshStatus,
     CoalescedQuery<ClusterState> dcsRead,
     Func<ProcessStatistics> getProcessStatistics
-)
+) : IRestEndpoints
 {
     /// <summary>How long a request waits for the DCS if a recent cluster state is available as a fallback.</summary>
     private static readonly TimeSpan DcsTimeoutWithFallback = TimeSpan.FromSeconds(1);
@@ -32,37 +33,62 @@ internal sealed class StatusEndpoints(
     private volatile MetricsDocument? _metrics;
     private volatile RenderedCluster? _clusterDocument;
 
-    /// <summary>Returns 200 or 503 for a health check on any path.</summary>
-    public int GetHealthCode(RequestTarget target) =>
-        statusCache.GetNodeState() is { } node ? HealthRules.GetStatusCode(node, statusCache.Now, target) : 503;
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        var open = routes.MapGroup("").WithMetadata(AccessLevel.Public);
+        open.MapMethods("/{**check}", ["GET", "HEAD", "OPTIONS"], GetHealth)
+            .DescribeJson("A health check, such as /primary or /replica")
+            .Produces<JsonNode>(503)
+            .WithMetadata(new EndpointInput(Query: ["lag", "replication_state", "pgbouncer"]));
+        open.MapGet("/liveness", GetLiveness).Describe("Whether the HA loop is running", 200, 503);
+        open.MapGet("/readiness", GetReadiness)
+            .Describe("Whether the member is the leader or a current replica", 200, 503)
+            .WithMetadata(new EndpointInput(Query: ["lag", "mode"]));
+        open.MapGet("/patroni", GetStatusAsync).DescribeJson("The status document");
+        open.MapGet("/why", GetWhyAsync).DescribeJson("The status document with the inputs of an election");
+        open.MapGet("/metrics", GetMetrics).Describe("The metrics for Prometheus", 200);
+        open.MapGet("/cluster", GetClusterAsync).DescribeJson("The members of the cluster", 503);
+        open.MapGet("/history", GetHistoryAsync).DescribeJson("The history of the timelines", 503);
+        open.MapGet("/failsafe", GetFailsafe).DescribeJson("The members in the failsafe key", 502);
+        open.MapGet("/openapi.json", GetDescription).ExcludeFromDescription();
+    }
 
-    /// <summary>Returns the result of a health check with the status document as the body.</summary>
-    public HttpReply GetHealth(RequestTarget target) =>
-        HttpReply.Json(GetHealthCode(target), statusCache.GetDocument() ?? _initialDocument);
+    private static IResult GetDescription() =>
+        Results.Stream(typeof(StatusEndpoints).Assembly.GetManifestResourceStream("openapi.json")!, "application/json");
+
+    /// <summary>Returns the result of a health check. A GET also receives the status document.</summary>
+    private HttpReply GetHealth(HttpRequest request)
+    {
+        var node = statusCache.GetNodeState();
+        var code = node is null ? 503 : HealthRules.GetStatusCode(node, statusCache.Now, request.GetTarget());
+        return request.Method == "GET"
+            ? HttpReply.Json(code, statusCache.GetDocument() ?? _initialDocument)
+            : new(code);
+    }
 
     /// <summary>
     /// <c>GET /liveness</c>. An agent whose HA loop has not started yet counts as alive, because the agent may be
     /// waiting for the DCS.
     /// </summary>
-    public HttpReply GetLiveness() =>
-        HttpReply.StatusOnly(
-            statusCache.GetNodeState() is not { } node || HealthRules.IsAlive(node, statusCache.Now) ? 200 : 503
-        );
+    private HttpReply GetLiveness() =>
+        new(statusCache.GetNodeState() is not { } node || HealthRules.IsAlive(node, statusCache.Now) ? 200 : 503);
 
-    public HttpReply GetReadiness(RequestTarget target) =>
-        HttpReply.StatusOnly(
-            statusCache.GetNodeState() is { } node && HealthRules.IsReady(node, statusCache.Now, target) ? 200 : 503
+    private HttpReply GetReadiness(HttpRequest request) =>
+        new(
+            statusCache.GetNodeState() is { } node && HealthRules.IsReady(node, statusCache.Now, request.GetTarget())
+                ? 200
+                : 503
         );
 
     /// <summary><c>GET /patroni</c>: returns the status document with freshly queried WAL positions.</summary>
-    public async ValueTask<HttpReply> GetStatusAsync() =>
+    private async ValueTask<HttpReply> GetStatusAsync() =>
         HttpReply.Json(200, await freshStatus.GetDocumentAsync() ?? _initialDocument);
 
     /// <summary><c>GET /why</c>: returns the same, and the inputs of an election that only this agent has.</summary>
-    public async ValueTask<HttpReply> GetWhyAsync() =>
+    private async ValueTask<HttpReply> GetWhyAsync() =>
         HttpReply.Json(200, await freshStatus.GetDocumentWithKnowledgeAsync() ?? _initialDocument);
 
-    public HttpReply GetMetrics()
+    private HttpReply GetMetrics()
     {
         var (node, statistics) = (statusCache.GetNodeState(), getProcessStatistics());
         var document = _metrics;
@@ -71,14 +97,14 @@ internal sealed class StatusEndpoints(
             _metrics = document = new MetricsDocument(node, member.Scope, member.Name.Value, statistics);
         }
 
-        return new HttpReply(200, ReplyShape.Full, "text/plain", document.Render(statusCache.Now));
+        return new HttpReply(200, "text/plain", document.Render(statusCache.Now));
     }
 
     /// <summary>
     /// <c>GET /cluster</c>: reads the DCS. If the read is slow or fails, falls back to <see cref="GetRecentCluster"/>,
     /// and returns 503 if there is no recent state.
     /// </summary>
-    public async ValueTask<HttpReply> GetClusterAsync()
+    private async ValueTask<HttpReply> GetClusterAsync()
     {
         var timeout =
             GetRecentCluster() is null || RetryTimeout < DcsTimeoutWithFallback ? RetryTimeout : DcsTimeoutWithFallback;
@@ -99,29 +125,19 @@ internal sealed class StatusEndpoints(
         return HttpReply.Json(200, document!.Json); // Either cached or rendered above.
     }
 
-    public async ValueTask<HttpReply> GetHistoryAsync() =>
+    private async ValueTask<HttpReply> GetHistoryAsync() =>
         await GetOrReadClusterAsync() is { } cluster
             ? HttpReply.Json(200, ClusterDocument.RenderHistory(cluster))
             : DcsUnavailableResponse();
-
-    public async ValueTask<HttpReply> GetConfigAsync(ConfigAccess access)
-    {
-        if (await GetOrReadClusterAsync() is not { } cluster)
-        {
-            return DcsUnavailableResponse();
-        }
-
-        return cluster.Config is { } config ? ConfigEndpoints.CreateResponse(config, access) : HttpReply.ErrorPage(502);
-    }
 
     /// <summary>
     /// <c>GET /failsafe</c>: returns the members in the failsafe key as last read, however long the DCS has been
     /// unreachable. Returns 502 if the key is absent or was never read.
     /// </summary>
-    public HttpReply GetFailsafe() =>
+    private HttpReply GetFailsafe() =>
         (GetRecentCluster() ?? statusCache.Status?.LastCluster)?.Failsafe is { } members
             ? HttpReply.Json(200, ClusterDocument.RenderFailsafe(members))
-            : HttpReply.ErrorPage(502);
+            : HttpReply.Text(502, "The failsafe key does not exist");
 
     /// <summary>
     /// Returns the current cluster state. While the DCS is unavailable, returns the last state if it is at most
@@ -130,7 +146,17 @@ internal sealed class StatusEndpoints(
     public ClusterState? GetRecentCluster() =>
         (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.GetRecentCluster(statusCache.Now);
 
-    public TimeSpan RetryTimeout => statusCache.RetryTimeout;
+    /// <summary>Reads the DCS for an action, and returns the deadline for the write that follows.</summary>
+    /// <exception cref="RequestRefusedException">The DCS is unavailable.</exception>
+    public async Task<(ClusterState Cluster, Instant Deadline)> ReadForUpdateAsync(HttpRequest request)
+    {
+        var deadline = statusCache.Now + RetryTimeout;
+        return await dcs.ReadFreshAsync(deadline, request.GetStoppingToken()) is DcsReading.Available available
+            ? (available.Cluster, deadline)
+            : throw new RequestRefusedException(503, DcsUnavailableResponse().Message);
+    }
+
+    private TimeSpan RetryTimeout => statusCache.RetryTimeout;
 
     public HttpReply DcsUnavailableResponse() =>
         HttpReply.Text(
@@ -138,7 +164,7 @@ internal sealed class StatusEndpoints(
             FormattableString.Invariant($"The DCS did not respond within {RetryTimeout.TotalSeconds:0.#} seconds")
         );
 
-    private async ValueTask<ClusterState?> GetOrReadClusterAsync() =>
+    public async ValueTask<ClusterState?> GetOrReadClusterAsync() =>
         GetRecentCluster() ?? await dcsRead.GetAsync(RetryTimeout);
 
     private sealed record RenderedCluster(ClusterState Cluster, byte[] Json);

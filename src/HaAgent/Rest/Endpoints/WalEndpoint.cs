@@ -1,6 +1,7 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
 using HaAgent.Rest.WalTransfer;
 
 namespace HaAgent.Rest.Endpoints;
@@ -8,25 +9,28 @@ namespace HaAgent.Rest.Endpoints;
 /// <summary>
 /// Handles <c>POST /wal</c>, with which a leader whose primary has crashed sends this standby the WAL that it lacks.
 /// </summary>
-internal sealed class WalEndpoint(IDcs dcs, IServerWal postgres)
+internal sealed class WalEndpoint(IDcs dcs, IServerWal postgres) : IRestEndpoints
 {
-    public async ValueTask<HttpReply> HandleAsync(RestRequest request)
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.MapPost("/wal", HandleAsync).Describe("Receive encrypted WAL from the leader", 200, 409);
+
+    private async Task<HttpReply> HandleAsync(HttpRequest request)
     {
-        if (await request.ReadBodyAsync() is not { } message)
+        if (request.ContentLength is null)
         {
-            return HttpReply.ErrorPage(400);
+            return HttpReply.Text(400, "The request needs a Content-Length header");
         }
 
         // Accept WAL only from the current leader. WAL of an earlier leader could make this standby diverge.
         if (
             dcs.Latest is not DcsReading.Available { Cluster.LeaderMember.WalKey: { } leaderKey }
-            || WalCipher.ForThisProcess.Decrypt(message, leaderKey) is not { } chunk
+            || WalCipher.ForThisProcess.Decrypt(RequestBody.GetBytes(request), leaderKey) is not { } chunk
         )
         {
             return HttpReply.Text(403, "Access is denied: the WAL does not come from the leader");
         }
 
-        var result = await postgres.AppendWalAsync(chunk, request.StoppingToken);
+        var result = await postgres.AppendWalAsync(chunk, request.GetStoppingToken());
         return result.Succeeded
             ? HttpReply.Text(200, $"received WAL up to {chunk.End}")
             : HttpReply.Text(409, result.Detail);

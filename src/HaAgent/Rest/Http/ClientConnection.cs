@@ -9,9 +9,9 @@ namespace HaAgent.Rest.Http;
 
 /// <summary>An accepted socket, presented to Kestrel as a transport connection.</summary>
 /// <remarks>
-/// Unlike Kestrel's socket transport, this class neither reads ahead nor queues output. After each wait, it resumes on
-/// the REST thread (the thread of <see cref="RestScheduler"/>). Socket errors are not thrown. They abort the
-/// connection, after which reads return 0 and writes do nothing.
+/// Unlike Kestrel's socket transport, this class neither reads ahead nor queues output. After each wait, it resumes in
+/// its <see cref="Lane"/>. Socket errors are not thrown. They abort the connection, after which reads return 0 and
+/// writes do nothing.
 /// </remarks>
 internal sealed class ClientConnection : ConnectionContext
 {
@@ -46,44 +46,44 @@ internal sealed class ClientConnection : ConnectionContext
     /// How many times a new connection may be scheduled ahead of other clients. The number is enough for a TLS
     /// handshake and a short request, such as a health check.
     /// </summary>
-    private const int MaxUrgentYields = 10;
+    private const int MaxUrgentTurns = 10;
 
     private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Socket _socket;
     private readonly ConnectionTable _table;
     private readonly ConnectionTable.Entry _entry;
-    private readonly RestScheduler _scheduler;
-    private readonly ListenerContext _context;
-    private readonly TaskCompletionSource _aborted = new();
+    private readonly HttpServerOptions _options;
+    private readonly CancellationTokenSource _aborted = new();
     private int _fixedCost = BaseCost;
     private long _requestBytes;
     private long _previousRequestBytes;
-    private int _replyBytes;
-    private int _urgentYieldsLeft;
+    private int _urgentTurnsLeft;
     private long _lastActive;
 
     /// <summary>Registers the connection in the table, which evicts connections if a limit is now exceeded.</summary>
-    public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ListenerContext context)
+    public ClientConnection(Socket socket, ConnectionTable table, HttpServerOptions options)
     {
-        (_socket, _table, _scheduler, _context) = (socket, table, scheduler, context);
+        (_socket, _table, _options) = (socket, table, options);
+        ConnectionClosed = _aborted.Token;
         RemoteEndPoint = socket.RemoteEndPoint;
         Address = GetClientAddress(socket);
-        Stream = new SocketStream(this);
+        ConnectionId = Address.ToString();
+        Stream = new DelegateStream(ReadAsync, WriteAsync);
         MarkActive();
         _entry = table.Add(this);
-        _urgentYieldsLeft = _entry.HasInitialPriority ? MaxUrgentYields : 0;
+        _urgentTurnsLeft = _entry.HasInitialPriority ? MaxUrgentTurns : 0;
         UpdateMemoryCharge();
     }
 
-    public override string ConnectionId { get; set; } = "rest";
+    public override string ConnectionId { get; set; }
 
     public override IFeatureCollection Features { get; } = new FeatureCollection();
 
     public override IDictionary<object, object?> Items { get; set; } = new ConnectionItems();
 
     /// <summary>
-    /// The pipes that Kestrel reads and writes. <see cref="HttpConnection"/> builds them on top of <see cref="Stream"/>
+    /// The pipes that Kestrel reads and writes. <see cref="HttpSession"/> builds them on top of <see cref="Stream"/>
     /// before Kestrel starts reading.
     /// </summary>
     public override IDuplexPipe Transport { get; set; } = null!;
@@ -93,10 +93,7 @@ internal sealed class ClientConnection : ConnectionContext
 
     public Stream Stream { get; }
 
-    /// <summary>Completes when the socket is closed.</summary>
-    public Task Aborted => _aborted.Task;
-
-    public bool IsAborted => _aborted.Task.IsCompleted;
+    public bool IsAborted => _aborted.IsCancellationRequested;
 
     /// <summary>When the connection was accepted, or its last request or reply began.</summary>
     public Instant LastActive => new(Volatile.Read(ref _lastActive));
@@ -111,19 +108,19 @@ internal sealed class ClientConnection : ConnectionContext
         return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
     }
 
-    /// <summary>Await the result to continue on the REST thread.</summary>
+    /// <summary>Returns the lane to await before the next piece of work.</summary>
     /// <remarks>
     /// Two kinds of work are urgent: the cleanup of an aborted connection, which frees memory, and the first request
     /// from an address with few connections, which may be a health check.
     /// </remarks>
-    public RestScheduler.YieldAwaitable YieldToScheduler()
+    public Lane NextTurn()
     {
-        var isUrgent = IsAborted || _urgentYieldsLeft > 0;
-        _urgentYieldsLeft = Math.Max(0, _urgentYieldsLeft - 1);
-        return _scheduler.Yield(isUrgent ? null : _entry.Client.Lane, this);
+        var isUrgent = IsAborted || _urgentTurnsLeft > 0;
+        _urgentTurnsLeft = Math.Max(0, _urgentTurnsLeft - 1);
+        return isUrgent ? _table.UrgentLane : _entry.Client.Lane;
     }
 
-    public void MarkActive() => Volatile.Write(ref _lastActive, Instant.Now(_context.Clock).Ticks);
+    public void MarkActive() => Volatile.Write(ref _lastActive, Instant.Now(_options.Clock).Ticks);
 
     /// <inheritdoc cref="ConnectionTable.TryBeginAction"/>
     public bool TryBeginAction(long bodyBytes = 0) => _table.TryBeginAction(_entry, bodyBytes);
@@ -137,17 +134,13 @@ internal sealed class ClientConnection : ConnectionContext
         UpdateMemoryCharge();
     }
 
-    /// <summary>Marks the start of the response. Bytes received from now on count toward the next request.</summary>
-    /// <param name="replyBytes">
-    /// The length of the response body. These bytes count toward the memory of the connection while a write is blocked
-    /// by a slow client.
-    /// </param>
-    public void BeginReply(int replyBytes)
+    /// <summary>Marks the end of a request. Bytes received from now on count toward the next one.</summary>
+    public void EndRequest()
     {
         // Kestrel keeps the strings of a request until the next request replaces them, so this request's bytes stay
         // counted.
-        (_previousRequestBytes, _requestBytes, _replyBytes) = (_requestBytes, 0, replyBytes);
-        _urgentYieldsLeft = 0;
+        (_previousRequestBytes, _requestBytes) = (_requestBytes, 0);
+        _urgentTurnsLeft = 0;
         MarkActive();
         UpdateMemoryCharge();
     }
@@ -157,13 +150,8 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>Closes the socket now. May be called from any thread, and more than once.</summary>
     public override void Abort()
     {
-        if (!_aborted.TrySetResult())
-        {
-            return;
-        }
-
+        _ = _aborted.CancelAsync(); // The caller may hold a lock that the callbacks of Kestrel need.
         _table.RecordClosed(_entry);
-        _scheduler.Expedite(_entry.Client.Lane, this);
         _socket.Dispose();
     }
 
@@ -207,7 +195,7 @@ internal sealed class ClientConnection : ConnectionContext
 
     private static bool IsSocketFailure(Exception e) => e is SocketException or ObjectDisposedException;
 
-    private void UpdateMemoryCharge(int unsentBytes = 0)
+    private void UpdateMemoryCharge(long unsentBytes = 0)
     {
         var received = Math.Max(_requestBytes, _previousRequestBytes);
         _table.Charge(_entry, _fixedCost + (received * CostPerReceivedByte) + unsentBytes);
@@ -248,7 +236,7 @@ internal sealed class ClientConnection : ConnectionContext
         {
             if (mustYield)
             {
-                await YieldToScheduler();
+                await NextTurn();
             }
         }
     }
@@ -271,54 +259,17 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> WaitForSlowReaderAsync(ValueTask<int> sending)
     {
-        using var timeout = new CancellationTokenSource(_context.ClientTimeout);
+        using var timeout = new CancellationTokenSource(_options.ClientTimeout);
         timeout.Token.Register(Abort);
-        UpdateMemoryCharge(unsentBytes: Math.Max(_replyBytes, WriteBufferSize));
+        UpdateMemoryCharge(unsentBytes: Math.Max(Transport?.Output.UnflushedBytes ?? 0, WriteBufferSize));
         try
         {
             return await sending;
         }
         finally
         {
-            await YieldToScheduler();
+            await NextTurn();
             UpdateMemoryCharge();
         }
-    }
-
-    private sealed class SocketStream(ClientConnection connection) : Stream
-    {
-        public override bool CanRead => true;
-        public override bool CanSeek => false;
-        public override bool CanWrite => true;
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            connection.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer,
-            CancellationToken cancellationToken = default
-        ) => connection.WriteAsync(buffer, cancellationToken);
-
-        public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public override void Flush()
-        {
-            // Writes are not buffered.
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }

@@ -1,11 +1,12 @@
 using System.Net;
+using HaAgent.Logging;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Http;
 
 /// <summary>
-/// Limits the memory, connections and concurrent actions of REST clients, per address and in total. An action is a
-/// request with a method other than GET, HEAD or OPTIONS.
+/// Limits the memory, connections and concurrent actions of the clients of one server, per address and in total. An
+/// action is a request to an endpoint of the REST API that is not public.
 /// </summary>
 /// <remarks>
 /// Each connection is charged for the memory that it holds. When a memory or connection limit is exceeded, an existing
@@ -45,13 +46,13 @@ internal sealed class ConnectionTable : IDisposable
     private const int MinPeakForRelease = 2 << 20;
 
     private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, Client> _clients = [];
     private readonly ReconnectLimiter _reconnects = new();
-    private readonly int _maxConnections;
-    private readonly ListenerContext _context;
+    private readonly HttpServerOptions _options;
+    private readonly Lane _addressLanes;
+    private readonly ThrottledLogger _warnings;
     private readonly Timer _releaseTimer;
     private long _bytes;
     private long _peakBytes;
@@ -60,15 +61,18 @@ internal sealed class ConnectionTable : IDisposable
     private int _actionCount;
     private int _displacedCount;
     private bool _isReleaseScheduled;
-    private Instant? _warnedAt;
 
-    /// <param name="maxConnections">The number of file descriptors that clients may use.</param>
-    public ConnectionTable(int maxConnections, ListenerContext context)
+    public ConnectionTable(HttpServerOptions options)
     {
-        _maxConnections = maxConnections;
-        _context = context;
+        _options = options;
+        _warnings = new(options.Logger, options.Clock) { IsOncePerMinute = true };
         _releaseTimer = new Timer(_ => ReleaseMemoryIfIdle());
+        var root = new Lane();
+        (UrgentLane, _addressLanes) = (new Lane(root), new Lane(root));
     }
+
+    /// <summary>Gets every second turn. The lanes of the addresses share the other turns.</summary>
+    public Lane UrgentLane { get; }
 
     /// <summary>The number of connections, including those that are closed but not yet disposed.</summary>
     public int Count
@@ -111,7 +115,7 @@ internal sealed class ConnectionTable : IDisposable
     {
         lock (_lock)
         {
-            return _reconnects.ShouldRefuse(address, Instant.Now(_context.Clock));
+            return _reconnects.ShouldRefuse(address, Instant.Now(_options.Clock));
         }
     }
 
@@ -122,7 +126,7 @@ internal sealed class ConnectionTable : IDisposable
         {
             if (!_clients.TryGetValue(connection.Address, out var client))
             {
-                _clients[connection.Address] = client = new Client(connection.Address);
+                _clients[connection.Address] = client = new Client(connection.Address, _addressLanes);
             }
 
             var entry = new Entry(connection, client)
@@ -225,10 +229,10 @@ internal sealed class ConnectionTable : IDisposable
             // The client has at least one open connection.
             var victim = client.OpenEntries.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!;
             _displacedCount += client.OpenEntries.Count == 1 ? 1 : 0;
-            var now = Instant.Now(_context.Clock);
+            var now = Instant.Now(_options.Clock);
             _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleBytes, now);
+            HttpLog.Evicting(_warnings, _options.Name, client.Address, client.OpenEntries.Count, _openCount);
             MarkClosed(victim);
-            LogEviction(client, now);
             return victim;
         }
     }
@@ -240,7 +244,7 @@ internal sealed class ConnectionTable : IDisposable
             return charged;
         }
 
-        if (_openCount > _maxConnections || (_bytes > MaxBytes && _openCount > 1))
+        if (_openCount > _options.MaxConnections || (_bytes > MaxBytes && _openCount > 1))
         {
             return _clients
                 .Values.Where(client => client.OpenEntries.Count > 0)
@@ -301,23 +305,18 @@ internal sealed class ConnectionTable : IDisposable
             _peakBytes = _bytes;
         }
 
-        _context.ReleaseMemory();
-    }
-
-    private void LogEviction(Client client, Instant now)
-    {
-        if (_warnedAt is not { } last || now - last >= WarningInterval)
-        {
-            _warnedAt = now;
-            HttpLog.Evicting(_context.Logger, client.Address, client.OpenEntries.Count + 1, _openCount + 1);
-        }
+        _options.ReleaseMemory();
     }
 
     /// <summary>The usage of one client address. Protected by the table's lock.</summary>
-    internal sealed class Client(IPAddress address)
+    internal sealed class Client(IPAddress address, Lane parentLane)
     {
+        private Lane? _lane;
+
         public IPAddress Address => address;
-        public RestScheduler.Lane Lane { get; } = new();
+
+        /// <summary>Created on demand, because a health check uses only the urgent lane. Thread-safe.</summary>
+        public Lane Lane => LazyInitializer.EnsureInitialized(ref _lane, () => new Lane(parentLane));
         public List<Entry> OpenEntries { get; } = [];
         public long Bytes { get; set; }
         public int Actions { get; set; }

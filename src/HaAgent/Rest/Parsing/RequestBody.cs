@@ -13,48 +13,45 @@ internal static class RequestBody
     /// </summary>
     private const int MaxValues = 10_000;
 
-    /// <summary>Reads a required body, which must be a non-empty object.</summary>
-    /// <returns>Either the object or the error response.</returns>
-    public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
+    /// <summary>Returns the body of an action, which is in memory before the handler runs.</summary>
+    public static byte[] GetBytes(HttpRequest request) => ((MemoryStream)request.Body).ToArray();
+
+    /// <summary>Parses a required body, which must be a non-empty object.</summary>
+    /// <exception cref="RequestRefusedException">The body is missing or invalid.</exception>
+    public static JsonElement Parse(HttpRequest request)
     {
-        if (request.ContentLength is not { } length)
+        if (request.ContentLength is null)
         {
-            return (null, HttpReply.ErrorPage(411));
+            throw new RequestRefusedException(411, "The request needs a Content-Length header");
         }
 
-        var (body, refusal) = await ReadObjectAsync(request, length);
-        return body?.GetPropertyCount() == 0 ? (null, HttpReply.ErrorPage(400)) : (body, refusal);
+        return ParseOptional(request) is { } body && body.GetPropertyCount() > 0 ? body : throw Invalid("it is empty");
     }
 
-    /// <summary>Reads an optional body, which must be an object if it is present.</summary>
-    /// <returns>The object or the error response; both are null if there is no body.</returns>
-    public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadOptionalAsync(RestRequest request) =>
-        request.ContentLength is { } length and not 0 ? await ReadObjectAsync(request, length) : (null, null);
-
-    private static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadObjectAsync(
-        RestRequest request,
-        long length
-    )
+    /// <summary>Parses an optional body, which must be an object. Returns null if there is no body.</summary>
+    /// <exception cref="RequestRefusedException">The body is invalid.</exception>
+    public static JsonElement? ParseOptional(HttpRequest request)
     {
-        if (await request.ReadBodyAsync() is not { } bytes)
+        if (request.ContentLength is null or 0)
         {
-            return (null, HttpReply.ErrorPage(length > RestRequest.MaxBodyBytes ? 413 : 400));
+            return null;
         }
 
+        var bytes = GetBytes(request);
         if (EstimateValueCount(bytes) > MaxValues)
         {
-            return (null, HttpReply.ErrorPage(413));
+            throw new RequestRefusedException(413, "The request body is too large");
         }
 
         if (!JsonInput.TryParse(bytes, out var root, out var problem))
         {
-            return (null, ErrorPages.BadBody(problem));
+            throw Invalid(problem);
         }
 
-        return root.ValueKind == JsonValueKind.Object
-            ? (root, null)
-            : (null, ErrorPages.BadBody("the text is not a JSON object"));
+        return root.ValueKind == JsonValueKind.Object ? root : throw Invalid("the text is not a JSON object");
     }
+
+    private static RequestRefusedException Invalid(string problem) => new(400, $"Invalid request body: {problem}");
 
     /// <summary>
     /// Estimates the number of values without parsing. Every nested value follows a comma or an opening bracket or

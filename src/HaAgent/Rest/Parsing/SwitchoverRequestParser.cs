@@ -4,6 +4,7 @@ using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Parsing;
 
@@ -14,132 +15,83 @@ namespace HaAgent.Rest.Parsing;
 /// <remarks>Where Patroni has the same check, the error message uses Patroni's wording.</remarks>
 internal static class SwitchoverRequestParser
 {
-    public const string UnparsableTimestampMessage =
-        "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
-
-    public const string TimestampOutOfRangeMessage =
-        $"The scheduled timestamp is out of range. Use {ScheduleRange.Description}";
-
     private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at"];
 
     /// <param name="isFailover">
     /// The request was sent to <c>/failover</c>. If it names a leader, it is treated as a switchover.
     /// </param>
-    public static ParsedRequest Parse(bool isFailover, JsonElement body, bool isPaused, DateTimeOffset now)
+    /// <exception cref="RequestRefusedException">The request is invalid.</exception>
+    public static OperatorRequest Parse(bool isFailover, JsonElement body, bool isPaused, DateTimeOffset now)
     {
-        if (Array.Find(TextFields, name => !IsShortText(body, name)) is { } field)
-        {
-            const int MaxLength = PrintableText.MaxNameLength;
-            return ParsedRequest.Reject(400, $"{field} must be printable text of at most {MaxLength} characters");
-        }
+        const int MaxLength = PrintableText.MaxNameLength;
+        var invalid = Array.Find(TextFields, name => !IsShortText(body, name));
+        RefuseIf(invalid is not null, $"{invalid} must be printable text of at most {MaxLength} characters");
 
         // Other unknown fields are ignored, as in Patroni. A client that asks for a dry run must not get a real one.
-        if (body.TryGetProperty("dry_run", out var dryRun) && dryRun.ValueKind != JsonValueKind.False)
-        {
-            return ParsedRequest.Reject(400, "dry_run is not supported here. Use haagentctl with --dry-run");
-        }
+        var isDryRun = body.TryGetProperty("dry_run", out var dryRun) && dryRun.ValueKind != JsonValueKind.False;
+        RefuseIf(isDryRun, "dry_run is not supported here. Use haagentctl with --dry-run");
 
         var leader = ReadText(body, "leader");
-        var candidate = ReadText(body, "candidate");
-        if (candidate.Length == 0)
+        var candidate = ReadText(body, "candidate") is { Length: > 0 } named ? named : ReadText(body, "member");
+        var isSwitchover = !isFailover || leader.Length > 0;
+        RefuseIf(!isSwitchover && candidate.Length == 0, "Failover could be performed only to a specific candidate");
+        RefuseIf(isSwitchover && leader.Length == 0, "Switchover could be performed only from a specific leader");
+
+        DateTimeOffset? at = null;
+        if (ReadText(body, "scheduled_at") is { Length: > 0 } scheduledAt)
         {
-            candidate = ReadText(body, "member");
+            RefuseIf(!isSwitchover, "Failover can't be scheduled");
+            RefuseIf(isPaused, "Can't schedule switchover in the paused state");
+            at = ParseSchedule(scheduledAt, "switchover", now);
         }
 
-        var scheduledAt = ReadText(body, "scheduled_at");
-        var isFailoverWithLeader = isFailover && leader.Length > 0;
-        var isSwitchover = !isFailover || isFailoverWithLeader;
-        if (Validate(isSwitchover, leader, candidate, scheduledAt, isPaused, now) is var (code, text))
-        {
-            return ParsedRequest.Reject(code, text) with { IsFailoverWithLeader = isFailoverWithLeader };
-        }
+        RefuseIf(
+            isPaused && candidate.Length == 0,
+            "Switchover is possible only to a specific candidate in a paused state"
+        );
+        RefuseIf(leader == candidate, "Switchover target and source are the same");
 
         body.TryGetProperty(FailoverRecord.AllowSlotLoss, out var flag);
-        var allowSlotLoss = flag.ValueKind == JsonValueKind.True;
-        if (
-            !allowSlotLoss
-            && flag.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined)
-        )
+        var allowSlotLoss = flag.ValueKind switch
         {
-            var message = $"allow_slot_loss must be true or false, not {flag.GetRawText()}";
-            return ParsedRequest.Reject(400, message) with { IsFailoverWithLeader = isFailoverWithLeader };
-        }
-
-        DateTimeOffset? at =
-            scheduledAt.Length > 0
-            && TimestampParser.Parse(scheduledAt, out var parsedTime) == TimestampParseResult.Valid
-                ? parsedTime
-                : null;
-        OperatorRequest request = isSwitchover
+            JsonValueKind.True => true,
+            JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined => false,
+            _ => throw new RequestRefusedException(
+                400,
+                $"allow_slot_loss must be true or false, not {flag.GetRawText()}"
+            ),
+        };
+        return isSwitchover
             ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss)
             : new OperatorRequest.Failover(new NodeName(candidate));
-        return ParsedRequest.Accept(request) with { IsFailoverWithLeader = isFailoverWithLeader };
     }
 
-    private static (int Code, string Text)? Validate(
-        bool isSwitchover,
-        string leader,
-        string candidate,
-        string scheduledAt,
-        bool isPaused,
-        DateTimeOffset now
-    )
+    /// <summary>Parses the time of a scheduled action.</summary>
+    /// <exception cref="RequestRefusedException">The time is invalid or in the past.</exception>
+    public static DateTimeOffset ParseSchedule(string text, string action, DateTimeOffset now)
     {
-        if (!isSwitchover && candidate.Length == 0)
+        RequestRefusedException? refusal = TimestampParser.Parse(text, out var at) switch
         {
-            return (400, "Failover could be performed only to a specific candidate");
-        }
-
-        if (isSwitchover && leader.Length == 0)
-        {
-            return (400, "Switchover could be performed only from a specific leader");
-        }
-
-        if (scheduledAt.Length > 0 && ValidateSchedule(isSwitchover, scheduledAt, isPaused, now) is { } scheduleError)
-        {
-            return scheduleError;
-        }
-
-        if (isPaused && candidate.Length == 0)
-        {
-            return (400, "Switchover is possible only to a specific candidate in a paused state");
-        }
-
-        if (leader == candidate)
-        {
-            return (400, "Switchover target and source are the same");
-        }
-
-        return null;
-    }
-
-    private static (int Code, string Text)? ValidateSchedule(
-        bool isSwitchover,
-        string scheduledAt,
-        bool isPaused,
-        DateTimeOffset now
-    )
-    {
-        if (!isSwitchover)
-        {
-            return (400, "Failover can't be scheduled");
-        }
-
-        if (isPaused)
-        {
-            return (400, "Can't schedule switchover in the paused state");
-        }
-
-        return TimestampParser.Parse(scheduledAt, out var at) switch
-        {
-            TimestampParseResult.MissingTimeZone => (
+            TimestampParseResult.Valid => at < now ? new(422, $"Cannot schedule {action} in the past") : null,
+            TimestampParseResult.MissingTimeZone => new(
                 400,
-                "Timezone information is mandatory for the scheduled switchover"
+                $"Timezone information is mandatory for the scheduled {action}"
             ),
-            TimestampParseResult.OutOfRange => (400, TimestampOutOfRangeMessage),
-            TimestampParseResult.Valid => at < now ? (422, "Cannot schedule switchover in the past") : null,
-            _ => (422, UnparsableTimestampMessage),
+            TimestampParseResult.OutOfRange => new(
+                400,
+                $"The scheduled timestamp is out of range. Use {ScheduleRange.Description}"
+            ),
+            _ => new(422, "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601"),
         };
+        return refusal is null ? at : throw refusal;
+    }
+
+    private static void RefuseIf(bool isInvalid, string message)
+    {
+        if (isInvalid)
+        {
+            throw new RequestRefusedException(400, message);
+        }
     }
 
     /// <summary>

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Security.Authentication;
 using HaAgent.Configuration.Options;
+using HaAgent.Logging;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 
 namespace HaAgent.Rest.Tls;
 
@@ -13,15 +13,10 @@ namespace HaAgent.Rest.Tls;
 /// </summary>
 internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
 {
-    /// <summary>
-    /// The minimum time between handshake warnings. A load balancer that sends plain HTTP health checks would otherwise
-    /// cause a warning every second.
-    /// </summary>
-    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
-
+    // A load balancer that sends plain HTTP health checks would otherwise cause a warning every second.
+    private readonly ThrottledLogger _handshakeWarnings = new(logger, clock) { IsOncePerMinute = true };
+    private readonly ThrottledLogger _certificateWarnings = new(logger, clock) { IsOncePerMinute = true };
     private volatile TlsServerContext? _current;
-    private long _nextHandshakeWarningAt = long.MinValue;
-    private long _nextCertificateWarningAt = long.MinValue;
 
     /// <summary>The TLS settings for new connections; null for plain HTTP.</summary>
     public TlsServerContext? Current => _current;
@@ -34,7 +29,7 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
     public bool LacksCertificate(TlsServerContext? openedWith, TlsConnection? connection) =>
         _current is { VerifiesClients: true } current
         && !(
-            connection is { HasClientCertificate: true }
+            connection is { RemoteCertificate: not null }
             && openedWith is { VerifiesClients: true }
             && openedWith.HasSameAuthorities(current)
         );
@@ -88,39 +83,29 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
         CancellationToken cancellationToken
     )
     {
+        var connection = new TlsConnection(transport);
         try
         {
-            return await TlsConnection.OpenAsync(transport, context.HandshakeOptions, cancellationToken);
+            await connection.AuthenticateAsServerAsync(context.HandshakeOptions, cancellationToken);
+            return connection;
         }
-        catch (ClientCertificateException e)
+        catch (AuthenticationException) when (connection.RejectionReason is { } reason)
         {
             // This warning has its own rate limit, so that warnings about plain HTTP health checks do not suppress the
             // warning about a member's rejected certificate.
-            LogRejection(client, e.Message, ref _nextCertificateWarningAt);
+            TlsLog.HandshakeFailed(_certificateWarnings, client, reason);
         }
         catch (AuthenticationException e)
         {
-            LogRejection(client, TlsErrorText.Describe(e), ref _nextHandshakeWarningAt);
+            TlsLog.HandshakeFailed(_handshakeWarnings, client, TlsErrorText.Describe(e));
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             TlsLog.ClientDisconnected(logger, client, e.Message); // Typically a TCP-only health check, or a timeout.
         }
 
+        await connection.DisposeAsync();
         return null;
-    }
-
-    private void LogRejection(IPAddress? client, string detail, ref long nextWarningAt)
-    {
-        var now = Instant.Now(clock);
-        var allowedAt = Volatile.Read(ref nextWarningAt);
-        if (
-            now.Ticks >= allowedAt
-            && Interlocked.CompareExchange(ref nextWarningAt, (now + WarningInterval).Ticks, allowedAt) == allowedAt
-        )
-        {
-            TlsLog.HandshakeFailed(logger, client, detail);
-        }
     }
 }
 

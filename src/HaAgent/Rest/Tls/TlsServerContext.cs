@@ -98,7 +98,7 @@ internal sealed class TlsServerContext
             var isAccepted = certificate is null
                 ? !isRequired
                 : (errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0;
-            if (!isAccepted && connection is ServerSideSslStream client)
+            if (!isAccepted && connection is TlsConnection client)
             {
                 client.RejectionReason = PeerTlsException.DescribeRejection(certificate, chain);
             }

@@ -31,7 +31,7 @@ internal sealed class AgentCheckListener(StatusCache status, TimeProvider clock,
         CancellationToken cancellationToken
     )
     {
-        var addresses = await Rest.Http.HttpListener.ResolveAsync(host, cancellationToken)
+        var addresses = await Rest.Http.HttpServer.ResolveAsync(host, cancellationToken)
             ?? [Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any];
         var sockets = new List<Socket>();
         try

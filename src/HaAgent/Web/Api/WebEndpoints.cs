@@ -16,11 +16,11 @@ internal sealed class WebEndpoints(
     ActionRunner actions,
     WebSecurity security,
     CancellationToken stoppingToken
-) : IWebApi
+)
 {
     private const string PlainText = "text/plain";
 
-    public void ConfigureJson(JsonSerializerOptions options)
+    public static void ConfigureJson(JsonSerializerOptions options)
     {
         options.TypeInfoResolverChain.Insert(0, WebJson.Default);
         options.PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower;

@@ -1,12 +1,9 @@
-using System.Net;
-using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Values;
 using HaAgent.Rest;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Http;
 using HaAgent.Web.Monitoring;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Web.Hosting;
 
@@ -37,18 +34,12 @@ internal sealed class WebSecurity(RestApi rest, WebOptions options, MonitorSourc
 
     /// <summary>Describes the sender of an authorized action, for the log and the event journal.</summary>
     public string DescribeOperator(HttpContext context) =>
-        $"{rest.Access.Username ?? "operator"} (web page, {new PageRequest(context).RemoteAddress})";
+        $"{rest.Access.Username ?? "operator"} (web page, {context.Request.GetAddress()})";
 
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
-        var request = new PageRequest(context);
         SetHeaders(context.Response.Headers);
-        if (request.Connection.HasOutdatedTls)
-        {
-            context.Response.Headers.Connection = "close";
-        }
-
-        if (await FindRefusalAsync(context.Request, request, context.RequestAborted) is not { } refusal)
+        if (await FindRefusalAsync(context.Request) is not { } refusal)
         {
             await next(context);
             return;
@@ -56,16 +47,11 @@ internal sealed class WebSecurity(RestApi rest, WebOptions options, MonitorSourc
 
         // The response has no WWW-Authenticate header. The browser would otherwise ask for the password itself, and
         // then keep sending it with every request.
-        var text = Encoding.UTF8.GetString(refusal.Body.Span);
-        WebLog.AccessDenied(logger, request.RemoteAddress, refusal.Code, text);
-        await Results.Text(text, "text/plain", Encoding.UTF8, refusal.Code).ExecuteAsync(context);
+        WebLog.AccessDenied(logger, context.Request.GetAddress(), refusal.Code, refusal.Message);
+        await HttpReply.Text(refusal.Code, refusal.Message).ExecuteAsync(context);
     }
 
-    private async ValueTask<HttpReply?> FindRefusalAsync(
-        HttpRequest http,
-        PageRequest request,
-        CancellationToken cancellationToken
-    )
+    private async ValueTask<HttpReply?> FindRefusalAsync(HttpRequest http)
     {
         // All checks must use the same rules, because a reload may remove the authentication between them.
         var rules = rest.Access;
@@ -88,7 +74,7 @@ internal sealed class WebSecurity(RestApi rest, WebOptions options, MonitorSourc
         }
 
         var cluster = sources.Status.Latest?.GetRecentCluster(Instant.Now(sources.Clock));
-        return await rules.AuthorizeAsync(request, cluster, isFailsafe: false, cancellationToken);
+        return await rules.AuthorizeAsync(http, cluster, isFailsafe: false);
     }
 
     private PageAccess DescribeAccess(AccessRules rules)
@@ -110,19 +96,5 @@ internal sealed class WebSecurity(RestApi rest, WebOptions options, MonitorSourc
 
         // With "no-referrer", a browser would send "Origin: null", which the origin check refuses.
         headers["Referrer-Policy"] = "same-origin";
-    }
-
-    private sealed class PageRequest(HttpContext context) : IClientRequest
-    {
-        public WebConnection Connection { get; } = context.Features.GetRequiredFeature<WebConnection>();
-
-        public string? Authorization => context.Request.Headers.Authorization is [{ } first, ..] ? first : null;
-
-        public IPAddress? RemoteAddress => Connection.RemoteAddress;
-
-        public bool LacksCertificate => Connection.LacksCertificate;
-
-        public string? GetHeader(string name) =>
-            context.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
     }
 }

@@ -1,4 +1,5 @@
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Rest.Http;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;
@@ -20,7 +21,7 @@ public class ConfigValidationTests
 
         var response = await api.SendBodyAsync(method, "/config", body);
 
-        Assert.Equal((400, "text/plain"), (response.Code, response.Header("Content-Type")));
+        Assert.Equal((400, HttpReply.PlainText), (response.Code, response.Header("Content-Type")));
         Assert.StartsWith(start, response.Body, StringComparison.Ordinal);
         Assert.Empty(api.Dcs.Writes);
     }

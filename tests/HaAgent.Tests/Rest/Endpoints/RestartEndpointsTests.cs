@@ -1,6 +1,7 @@
 using System.Text.Json;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Values;
+using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Tests.Support;
 
@@ -75,8 +76,10 @@ public class RestartEndpointsTests
     [InlineData(false, "{\"timeout\":-1,\"role\":\"x\"}", 400, "Timeout should be a positive number of seconds")]
     public void RejectsInvalidBody(bool paused, string body, int code, string text)
     {
-        var parsed = RestartRequestParser.Parse(JsonDocument.Parse(body).RootElement, paused, Now);
-        Assert.Equal((null, code, text), (parsed.Request, parsed.Code, parsed.Text));
+        var refusal = Assert.Throws<RequestRefusedException>(() =>
+            RestartRequestParser.Parse(JsonDocument.Parse(body).RootElement, paused, Now)
+        );
+        Assert.Equal((code, text), (refusal.Code, refusal.Message));
     }
 
     [Theory]
@@ -92,7 +95,7 @@ public class RestartEndpointsTests
                 new(role, olderThan, pending),
                 timeout is { } seconds ? TimeSpan.FromSeconds(seconds) : null
             ),
-            RestartRequestParser.Parse(JsonDocument.Parse(body).RootElement, isPaused: true, Now).Request
+            RestartRequestParser.Parse(JsonDocument.Parse(body).RootElement, isPaused: true, Now)
         );
 
     [Fact]
@@ -102,7 +105,7 @@ public class RestartEndpointsTests
             "{\"timeout\":\"90s\",\"schedule\":\"2099-01-01 00:00+00\",\"restart_pending\":\"x\",\"role\":\"replica\"}";
         var plan = Assert
             .IsType<OperatorRequest.ScheduleRestart>(
-                RestartRequestParser.Parse(JsonDocument.Parse(Body).RootElement, isPaused: false, Now).Request
+                RestartRequestParser.Parse(JsonDocument.Parse(Body).RootElement, isPaused: false, Now)
             )
             .Plan;
         Assert.Equal(

@@ -2,6 +2,7 @@ using System.Text.Json;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 using HaAgent.Runtime.Requests;
 using HaAgent.Testing;
@@ -101,13 +102,10 @@ public class SwitchoverEndpointTests
     )]
     public void RejectsInvalidBody(string action, bool paused, string body, int code, string text)
     {
-        var parsed = SwitchoverRequestParser.Parse(
-            action == "failover",
-            JsonDocument.Parse(body).RootElement,
-            paused,
-            Now
+        var refusal = Assert.Throws<RequestRefusedException>(() =>
+            SwitchoverRequestParser.Parse(action == "failover", JsonDocument.Parse(body).RootElement, paused, Now)
         );
-        Assert.Equal((null, code, text), (parsed.Request, parsed.Code, parsed.Text));
+        Assert.Equal((code, text), (refusal.Code, refusal.Message));
     }
 
     [Theory]
@@ -131,13 +129,10 @@ public class SwitchoverEndpointTests
     [Fact]
     public void ParsesLeaderCandidateAndSchedule()
     {
-        Assert.Equal(
-            new OperatorRequest.Switchover(new("a"), new("b")),
-            Parse("""{"leader":"a","member":"b"}""").Request
-        );
+        Assert.Equal(new OperatorRequest.Switchover(new("a"), new("b")), Parse("""{"leader":"a","member":"b"}"""));
         Assert.Equal(
             new OperatorRequest.Failover(new("b")),
-            Parse("""{"candidate":"b"}""", isFailover: true, isPaused: true).Request
+            Parse("""{"candidate":"b"}""", isFailover: true, isPaused: true)
         );
         Assert.Equal(
             new OperatorRequest.Switchover(
@@ -145,15 +140,12 @@ public class SwitchoverEndpointTests
                 NodeName.None,
                 new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero)
             ),
-            Parse("""{"leader":"a","scheduled_at":"2099-01-01T00:00Z"}""").Request
+            Parse("""{"leader":"a","scheduled_at":"2099-01-01T00:00Z"}""")
         );
         var failoverWithLeader = Parse("""{"leader":"a","candidate":"b"}""", isFailover: true);
-        Assert.Equal(
-            (new OperatorRequest.Switchover(new("a"), new("b")), true),
-            (failoverWithLeader.Request, failoverWithLeader.IsFailoverWithLeader)
-        );
+        Assert.Equal(new OperatorRequest.Switchover(new("a"), new("b")), failoverWithLeader);
 
-        static ParsedRequest Parse(string body, bool isFailover = false, bool isPaused = false) =>
+        static OperatorRequest Parse(string body, bool isFailover = false, bool isPaused = false) =>
             SwitchoverRequestParser.Parse(isFailover, JsonDocument.Parse(body).RootElement, isPaused, Now);
     }
 

@@ -136,7 +136,7 @@ public class HttpFuzzTests
         });
 
         // Use /metrics instead of a health check, because the published status may have expired by now.
-        Assert.StartsWith("HTTP/1.0 200 ", Exchange(port, "GET /metrics HTTP/1.0\r\n\r\n"), StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 200 ", Exchange(port, "GET /metrics HTTP/1.0\r\n\r\n"), StringComparison.Ordinal);
         Assert.Empty(log.Exceptions);
         Assert.Empty(log.GetLines(LogLevel.Error));
     }

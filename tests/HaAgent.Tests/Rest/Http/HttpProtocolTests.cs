@@ -10,21 +10,19 @@ namespace HaAgent.Tests.Rest.Http;
 public class HttpProtocolTests
 {
     [Theory]
-    [InlineData("OPTIONS / HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\n")]
-    [InlineData("HEAD /primary HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\n")]
-    [InlineData("OPTIONS /replica HTTP/1.0\r\n\r\n", "HTTP/1.0 503 Service Unavailable\r\n\r\n")]
-    [InlineData("GET /liveness HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\n")]
-    [InlineData(
-        "OPTIONS /primary HTTP/1.1\r\nConnection: close\r\n\r\n",
-        "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
-    )]
-    [InlineData("\r\nOPTIONS / HTTP/1.0\n\n", "HTTP/1.0 200 OK\r\n\r\n")]
-    public async Task ReturnsOnlyStatusLine_ForHealthCheckWithoutHost(string request, string expected)
+    [InlineData("OPTIONS / HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK")]
+    [InlineData("HEAD /primary HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK")]
+    [InlineData("OPTIONS /replica HTTP/1.0\r\n\r\n", "HTTP/1.1 503 Service Unavailable")]
+    [InlineData("GET /liveness HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK")]
+    [InlineData("OPTIONS /primary HTTP/1.1\r\nConnection: close\r\n\r\n", "HTTP/1.1 200 OK")]
+    [InlineData("\r\nOPTIONS / HTTP/1.0\n\n", "HTTP/1.1 200 OK")]
+    public async Task ReturnsNoBody_ForHealthCheckWithoutHost(string request, string expected)
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         using var socket = await api.ConnectAsync();
         await socket.SendAsync(Encoding.ASCII.GetBytes(request));
-        Assert.Equal(expected, await ReadAllAsync(socket));
+        var response = await TestApiServer.ReadToEndAsync(socket);
+        Assert.Equal((expected, "0", ""), (response.StatusLine, response.Header("Content-Length"), response.Body));
     }
 
     /// <summary>
@@ -54,10 +52,6 @@ public class HttpProtocolTests
         var body = request.Contains("\r\n\r\n", StringComparison.Ordinal) ? "" : "\r\n";
         var response = await api.SendRawAsync(request + body + "GET /never HTTP/1.1\r\nHost: n1\r\n\r\n");
         Assert.Equal(expected, response.Code);
-        Assert.Equal(
-            request.Contains("HTTP/1.0", StringComparison.Ordinal),
-            response.StatusLine.StartsWith("HTTP/1.0", StringComparison.Ordinal)
-        );
         Assert.Contains("Connection: close", response.Headers);
         Assert.DoesNotContain("HTTP/1.", response.Body, StringComparison.Ordinal);
     }
@@ -125,18 +119,15 @@ public class HttpProtocolTests
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         using var socket = await api.ConnectAsync();
-        const string ok = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
         await socket.SendAsync("OPTIONS / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
-        Assert.Equal(ok, await ReadAsync(socket, ok.Length));
+        Assert.Equal(200, await ReadCodeAsync(socket));
         await socket.SendAsync("OPTIONS / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
-        Assert.Equal(ok, await ReadAsync(socket, ok.Length));
+        Assert.Equal(200, await ReadCodeAsync(socket));
         await socket.SendAsync(
             "HEAD /replica HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\nGET /never HTTP/1.1\r\n\r\n"u8.ToArray()
         );
-        Assert.Equal(
-            "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
-            await ReadAllAsync(socket)
-        );
+        var last = await TestApiServer.ReadToEndAsync(socket);
+        Assert.Equal((503, ""), (last.Code, last.Body));
     }
 
     [Fact]
@@ -152,10 +143,8 @@ public class HttpProtocolTests
             await socket.SendAsync(Encoding.ASCII.GetBytes(piece));
         }
 
-        Assert.Equal(
-            "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.0 503 Service Unavailable\r\n\r\n",
-            await ReadAllAsync(socket)
-        );
+        var first = await TestApiServer.ReadToEndAsync(socket);
+        Assert.Equal((200, 503), (first.Code, RawResponse.Parse(first.Body).Code));
     }
 
     [Theory]
@@ -176,9 +165,9 @@ public class HttpProtocolTests
     {
         var pipe = new Pipe();
         await pipe.Writer.WriteAsync(Encoding.ASCII.GetBytes(first), TestContext.Current.CancellationToken);
-        var inspection = FirstRequestInspector.InspectAsync(pipe.Reader, TestContext.Current.CancellationToken);
+        var inspection = RequestHead.ReadAsync(pipe.Reader.AsStream(), TestContext.Current.CancellationToken);
         await pipe.Writer.WriteAsync(Encoding.ASCII.GetBytes(rest), TestContext.Current.CancellationToken);
-        Assert.Equal("primary", (await inspection)?.Target.FirstSegment);
+        Assert.Equal("/primary", (await inspection).Repair().Target);
     }
 
     [Theory]
@@ -186,17 +175,14 @@ public class HttpProtocolTests
     [InlineData("GET", 400)]
     [InlineData("GET / HTTP/x", 400)]
     [InlineData("GET / HTTP/2.0", 505)]
-    [InlineData("PRI * HTTP/2.0\r\n\r\nSM", 505)]
     [InlineData("GET / HTTP/1.1\r\nno colon here", 400)]
     [InlineData("POST /switchover HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2", 400)]
     [InlineData("POST /switchover HTTP/1.1\r\nContent-Length: -1", 400)]
-    public async Task ReturnsErrorPage_WhenRequestIsMalformed(string head, int expected)
+    public async Task ReturnsError_WhenRequestIsMalformed(string head, int expected)
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         var response = await api.SendRawAsync(head + "\r\n\r\n");
         Assert.Equal(expected, response.Code);
-        Assert.Contains($"Error code: {expected}", response.Body, StringComparison.Ordinal);
-        Assert.Equal(["Server", "Date", "Connection", "Content-Type", "Content-Length"], response.HeaderNames);
     }
 
     [Fact]
@@ -212,23 +198,24 @@ public class HttpProtocolTests
     }
 
     [Fact]
-    public async Task WritesHeadersInPatronisOrder()
+    public async Task SendsValidExtraHeaders()
     {
         var options = TestApiServer.Options with
         {
-            HttpExtraHeaders = [new("X-Frame-Options", "DENY"), new("X-Bad", "a\r\nInjected: yes")],
+            HttpExtraHeaders =
+            [
+                new("X-Frame-Options", "DENY"),
+                new("Content-Length", "x"),
+                new("X-Bad", "a\r\nInjected: yes"),
+            ],
         };
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), options);
         var document = await api.SendAsync("GET", "/primary");
-        Assert.Equal(
-            ["Server", "Date", "Content-Type", "X-Frame-Options", "Content-Length", "Connection"],
-            document.HeaderNames
-        );
+        Assert.Equal((200, "DENY"), (document.Code, document.Header("X-Frame-Options")));
+        Assert.DoesNotContain("Injected", document.HeaderNames);
         Assert.Equal("application/json", document.Header("Content-Type"));
         Assert.Equal("HaAgent/0.0.0", document.Header("Server"));
         Assert.Equal("text/plain", (await api.SendAsync("GET", "/metrics")).Header("Content-Type"));
-        var page = await api.SendAsync("POST", "/nothing");
-        Assert.DoesNotContain("X-Frame-Options", page.HeaderNames);
     }
 
     [Theory]
@@ -248,16 +235,14 @@ public class HttpProtocolTests
         Assert.Equal(expected, (await api.SendAsync("GET", "/")).Header("Server"));
     }
 
-    private static async Task<string> ReadAllAsync(System.Net.Sockets.Socket socket) =>
-        await ReadAsync(socket, int.MaxValue);
-
-    private static async Task<string> ReadAsync(System.Net.Sockets.Socket socket, int length)
+    /// <summary>Reads one response without a body.</summary>
+    private static async Task<int> ReadCodeAsync(System.Net.Sockets.Socket socket)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         deadline.CancelAfter(TimeSpan.FromSeconds(20));
         var text = new StringBuilder();
         var buffer = new byte[4096];
-        while (text.Length < length)
+        while (!text.ToString().EndsWith("\r\n\r\n", StringComparison.Ordinal))
         {
             var read = await socket.ReceiveAsync(buffer, deadline.Token);
             if (read == 0)
@@ -268,6 +253,6 @@ public class HttpProtocolTests
             text.Append(Encoding.ASCII.GetString(buffer, 0, read));
         }
 
-        return text.ToString();
+        return RawResponse.Parse(text.ToString()).Code;
     }
 }

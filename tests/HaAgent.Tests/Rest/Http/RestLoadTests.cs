@@ -145,16 +145,18 @@ public class RestLoadTests
     [Theory]
     [InlineData("\r\n")]
     [InlineData("Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")]
-    public async Task UsesNoPoolThread_WhenHandlersBlock(string requestEnd)
+    public async Task UsesOneThread_WhenHandlersBlock(string requestEnd)
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         using var clients = new RawClients(api.Port);
         using var release = new ManualResetEventSlim();
-        var threads = new ConcurrentQueue<(int Id, bool IsPoolThread)>();
+        var running = 0;
+        var counts = new ConcurrentQueue<int>();
         api.RequestQueue.Enqueued += () =>
         {
-            threads.Enqueue((Environment.CurrentManagedThreadId, Thread.CurrentThread.IsThreadPoolThread));
+            counts.Enqueue(Interlocked.Increment(ref running));
             release.Wait(Timeout, TestToken);
+            Interlocked.Decrement(ref running);
         };
         var request = "POST /reload HTTP/1.1\r\nHost: a\r\nConnection: close\r\n" + requestEnd;
         var responses = new List<Task<RawResponse>>();
@@ -163,11 +165,16 @@ public class RestLoadTests
             responses.Add(TestApiServer.ReadToEndAsync(await clients.ConnectAsync(host, request)));
         }
 
-        await Eventually.HoldsAsync("a handler to block", Timeout, () => !threads.IsEmpty, TestToken);
+        await Eventually.HoldsAsync(
+            "a handler to block",
+            Timeout,
+            () => !counts.IsEmpty && api.Api.ConnectionCount == responses.Count,
+            TestToken
+        );
         release.Set();
 
         Assert.All(await Task.WhenAll(responses), response => Assert.Equal(202, response.Code));
-        Assert.False(Assert.Single(threads.Distinct()).IsPoolThread);
+        Assert.Equal(1, counts.Max());
     }
 
     [Fact]

@@ -45,7 +45,7 @@ public class SlowClientTests
             var startedAt = TestApiServer.Clock.GetTimestamp();
             var response = await SendHealthCheckAsync(api);
             latencies.Add(TestApiServer.Clock.GetElapsedTime(startedAt).TotalMilliseconds);
-            Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", response);
+            Assert.Equal(200, RawResponse.Parse(response).Code);
         }
 
         // Not all connections remain, because the per-address limit evicts the oldest ones.

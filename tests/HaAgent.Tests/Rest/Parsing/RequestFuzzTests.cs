@@ -46,7 +46,7 @@ public class RequestFuzzTests
         {
             if (
                 TryParse(text) is not { } body
-                || SwitchoverRequestParser.Parse(isFailover: false, body, isPaused: false, Now).Request
+                || UnlessRefused(() => SwitchoverRequestParser.Parse(isFailover: false, body, isPaused: false, Now))
                     is not OperatorRequest.Switchover request
             )
             {
@@ -69,7 +69,7 @@ public class RequestFuzzTests
         {
             if (
                 TryParse(text) is not { } body
-                || RestartRequestParser.Parse(body, isPaused: false, Now).Request
+                || UnlessRefused(() => RestartRequestParser.Parse(body, isPaused: false, Now))
                     is not OperatorRequest.ScheduleRestart
                     (var plan)
             )
@@ -113,6 +113,18 @@ public class RequestFuzzTests
             Assert.True(HealthRules.GetStatusCode(nodeState, status.PublishedAt, target) is 200 or 503);
             _ = HealthRules.IsReady(nodeState, status.PublishedAt, target);
         });
+    }
+
+    private static OperatorRequest? UnlessRefused(Func<OperatorRequest> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (RequestRefusedException)
+        {
+            return null;
+        }
     }
 
     private static JsonElement? TryParse(string text) => JsonInput.TryParse(text, out var body, out _) ? body : null;

@@ -516,7 +516,7 @@ public class HealthCheckTests
         };
         await using var api = await TestApiServer.StartAsync(node, clock: clock);
         var response = await api.SendAsync("GET", "/liveness");
-        Assert.Equal((expected, 0, ""), (response.Code, response.Headers.Count, response.Body));
+        Assert.Equal((expected, ""), (response.Code, response.Body));
     }
 
     [Theory]

@@ -38,7 +38,7 @@ public sealed class RestTlsTests : IDisposable
         var full = await TlsTestClient.SendOnceAsync(api, ReadRequest);
         Assert.Equal((200, "tls"), (full!.Code, full.Header("X-A")));
         Assert.Equal(
-            "HTTP/1.0 200 OK",
+            "HTTP/1.1 200 OK",
             (await TlsTestClient.SendOnceAsync(api, "OPTIONS /primary HTTP/1.0\r\n\r\n"))!.StatusLine
         );
 
@@ -56,8 +56,7 @@ public sealed class RestTlsTests : IDisposable
     }
 
     /// <summary>
-    /// A response without Content-Length ends when the connection closes. OpenSSL treats such a response as truncated
-    /// unless the server sends close_notify.
+    /// OpenSSL reports an error to a client that reads until the connection closes, unless it gets close_notify.
     /// </summary>
     [Fact]
     public async Task SendsCloseNotify()
@@ -72,7 +71,7 @@ public sealed class RestTlsTests : IDisposable
             TimeSpan.FromSeconds(30),
             "OPTIONS /primary HTTP/1.0\r\n\r\n"
         );
-        Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", client.Out);
+        Assert.Equal(200, RawResponse.Parse(client.Out).Code);
         Assert.DoesNotContain("unexpected eof", client.Err, StringComparison.Ordinal);
     }
 

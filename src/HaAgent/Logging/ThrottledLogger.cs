@@ -1,19 +1,22 @@
 using HaAgent.Model.Values;
 
-namespace HaAgent.Rest.Http;
+namespace HaAgent.Logging;
 
 /// <summary>
 /// Limits how often each event id is logged, so that REST clients cannot fill the log queue or the disk.
 /// </summary>
 /// <param name="minimumLevel">Messages below this level are dropped.</param>
 /// <remarks>The number of suppressed messages is logged before the next message with the same event id.</remarks>
-internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLevel minimumLevel = LogLevel.Trace)
+internal sealed partial class ThrottledLogger(ILogger inner, TimeProvider clock, LogLevel minimumLevel = LogLevel.Trace)
     : ILogger
 {
     public const int MessagesPerMinute = 100;
     public const int StackTracesPerMinute = 5;
 
     private readonly Dictionary<int, Window> _windows = [];
+
+    /// <summary>Whether to log each event id at most once a minute, without counting the other messages.</summary>
+    public bool IsOncePerMinute { get; init; }
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
@@ -28,15 +31,17 @@ internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLeve
         Func<TState, Exception?, string> formatter
     )
     {
+        // Kestrel logs an invalid body, which is the fault of the client, as a failure of the handler.
+        var isWanted = IsEnabled(logLevel) && exception is not BadHttpRequestException;
         var limit = exception is null ? MessagesPerMinute : StackTracesPerMinute;
-        if (!IsEnabled(logLevel) || !TryAdmit(eventId.Id, limit, out var suppressed))
+        if (!isWanted || !TryAdmit(eventId.Id, IsOncePerMinute ? 1 : limit, out var suppressed))
         {
             return;
         }
 
-        if (suppressed > 0)
+        if (suppressed > 0 && !IsOncePerMinute)
         {
-            HttpLog.Suppressed(inner, suppressed, eventId.Id);
+            LogSuppressed(inner, suppressed, eventId.Id);
         }
 
         inner.Log(logLevel, eventId, state, exception, formatter);
@@ -50,23 +55,21 @@ internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLeve
             suppressed = 0;
             if (!_windows.TryGetValue(eventId, out var window) || now >= window.End)
             {
-                suppressed = window.Suppressed;
-                window = new Window(now + TimeSpan.FromMinutes(1), Logged: 0, Suppressed: 0);
+                suppressed = window.Count - limit;
+                window = new Window(now + TimeSpan.FromMinutes(1), Count: 0);
             }
 
-            var isAdmitted = window.Logged < limit;
-            _windows[eventId] = isAdmitted
-                ? window with
-                {
-                    Logged = window.Logged + 1,
-                }
-                : window with
-                {
-                    Suppressed = window.Suppressed + 1,
-                };
-            return isAdmitted;
+            _windows[eventId] = window with { Count = window.Count + 1 };
+            return window.Count < limit;
         }
     }
 
-    private readonly record struct Window(Instant End, int Logged, long Suppressed);
+    [LoggerMessage(
+        EventId = 5453,
+        Level = LogLevel.Warning,
+        Message = "{Count} log messages with event id {SuppressedId} were suppressed"
+    )]
+    private static partial void LogSuppressed(ILogger logger, long count, int suppressedId);
+
+    private readonly record struct Window(Instant End, long Count);
 }

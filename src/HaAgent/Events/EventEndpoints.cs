@@ -1,47 +1,53 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Diagnostics.Events;
-using HaAgent.Events;
 using HaAgent.Model.Formats;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
 
-namespace HaAgent.Rest.Endpoints;
+namespace HaAgent.Events;
 
 /// <summary>Handles the requests under <c>/events</c>. All responses come from memory.</summary>
-internal sealed class EventEndpoints(EventRecorder recorder)
+internal sealed class EventEndpoints(EventRecorder recorder) : IRestEndpoints
 {
-    public EventRecorder Recorder => recorder;
-
-    /// <summary><c>GET /events</c> and <c>GET /events/notes</c>.</summary>
-    public HttpReply Get(RequestTarget target)
+    public void Map(IEndpointRouteBuilder routes)
     {
-        if (target.Path == "/" + MemberNotes.Path)
-        {
-            return CreateReply(
-                JsonSerializer.SerializeToUtf8Bytes(recorder.Notebook.Serve(), EventJson.Default.MemberNotes)
-            );
-        }
-
-        return ParseQuery(target) is { } query
-            ? CreateReply(recorder.Journal.Read(query))
-            : HttpReply.Text(400, "after and limit must be whole numbers, and since must be a time in ISO 8601");
+        routes
+            .MapGet("/events", Get)
+            .WithMetadata(AccessLevel.Public, new EndpointInput(Query: ["after", "since", "id", "limit"]))
+            .DescribeJson("The event journal of this member", 400);
+        routes
+            .MapGet("/" + MemberNotes.Path, GetNotes)
+            .WithMetadata(AccessLevel.Public)
+            .DescribeJson("The causes and operators of recent changes");
+        routes
+            .MapPost("/" + MemberNotes.Path, Note)
+            .WithMetadata(new EndpointInput("""{"subject":"pause"}"""))
+            .Describe("Announce a change that the client writes to the DCS", 200);
     }
+
+    private HttpReply Get(HttpRequest request) =>
+        ParseQuery(request.GetTarget()) is { } query
+            ? HttpReply.Json(200, recorder.Journal.Read(query))
+            : HttpReply.Text(400, "after and limit must be whole numbers, and since must be a time in ISO 8601");
+
+    private HttpReply GetNotes() =>
+        HttpReply.Json(
+            200,
+            JsonSerializer.SerializeToUtf8Bytes(recorder.Notebook.Serve(), EventJson.Default.MemberNotes)
+        );
 
     /// <summary>
     /// <c>POST /events/notes</c>: a client announces a change that it is about to write directly to the DCS, so that
     /// the event names the operator.
     /// </summary>
-    public async ValueTask<HttpReply> NoteAsync(RestRequest request)
+    private HttpReply Note(HttpRequest request)
     {
-        var (body, refusal) = await RequestBody.ReadAsync(request);
-        if (body is null)
-        {
-            return refusal!; // ReadAsync returns either a body or a refusal.
-        }
-
-        var subject = ValueParsers.GetText(JsonInput.ToNode(body.Value)?["subject"]);
-        if (request.Target.Path != "/" + MemberNotes.Path || subject is null || !PrintableText.IsName(subject))
+        var body = RequestBody.Parse(request);
+        var subject = ValueParsers.GetText(JsonInput.ToNode(body)?["subject"]);
+        if (subject is null || !PrintableText.IsName(subject))
         {
             return HttpReply.Text(400, "expected POST /events/notes with the field subject");
         }
@@ -49,12 +55,6 @@ internal sealed class EventEndpoints(EventRecorder recorder)
         recorder.NoteRequest(subject, request.GetOrigin());
         return HttpReply.Text(200, "request noted");
     }
-
-    private static HttpReply CreateReply(byte[] body) =>
-        HttpReply.Json(200, body) with
-        {
-            AdditionalHeaderLines = HttpReply.NoSniff,
-        };
 
     private static EventQuery? ParseQuery(RequestTarget target)
     {

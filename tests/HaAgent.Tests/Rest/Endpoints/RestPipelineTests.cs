@@ -1,8 +1,11 @@
+using HaAgent.Events;
+using HaAgent.Rest.Http;
+using HaAgent.Testing;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;
 
-public class RestRouterTests
+public class RestPipelineTests
 {
     [Theory]
     [InlineData("GET", "//primary", 200)]
@@ -32,6 +35,10 @@ public class RestRouterTests
     [InlineData("GET", "/patroni/x", 200)]
     [InlineData("GET", "/history", 200)]
     [InlineData("GET", "/failsafe", 502)]
+    [InlineData("GET", "/openapi.json", 200)]
+    [InlineData("GET", "/Patroni", 503)]
+    [InlineData("POST", "/Reload", 501)]
+    [InlineData("POST", "/primary/../reload", 501)]
     [InlineData("PUT", "/primary", 501)]
     [InlineData("POST", "/", 501)]
     [InlineData("BREW", "/coffee", 501)]
@@ -64,7 +71,25 @@ public class RestRouterTests
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         var response = await api.SendAsync(method, target);
-        Assert.Equal((code, text, "text/html"), (response.Code, response.Body, response.Header("Content-Type")));
+        Assert.Equal(
+            (code, text, HttpReply.PlainText),
+            (response.Code, response.Body, response.Header("Content-Type"))
+        );
+    }
+
+    [Fact]
+    public async Task ServesTheRoutesOfTheEventJournal()
+    {
+        using var directory = TempDirectory.Create("events");
+        using var log = new CapturedLog();
+        var site = new EventSite(NodeStatusBuilder.Self, "demo", directory.Path, directory.GetFilePath("events"));
+        using var recorder = new EventRecorder(new(null, 1 << 20, []), site, null!, TestApiServer.Clock, log);
+        await using var api = await TestApiServer.StartAsync(endpoints: _ => [new EventEndpoints(recorder)]);
+
+        Assert.Equal(200, (await api.SendBodyAsync("POST", "/events/notes", """{"subject":"pause"}""")).Code);
+        Assert.Contains("pause", (await api.SendAsync("GET", "/events/notes")).Body, StringComparison.Ordinal);
+        Assert.Equal(200, (await api.SendAsync("GET", "/events?limit=1")).Code);
+        Assert.Equal(400, (await api.SendAsync("GET", "/events?limit=x")).Code);
     }
 
     [Fact]

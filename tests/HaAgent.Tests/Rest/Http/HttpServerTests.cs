@@ -1,13 +1,18 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using HaAgent.Logging;
 using HaAgent.Model.Values;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Tls;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
-using HttpListener = HaAgent.Rest.Http.HttpListener;
 
 namespace HaAgent.Tests.Rest.Http;
 
@@ -15,7 +20,7 @@ namespace HaAgent.Tests.Rest.Http;
 /// Tests the listener with request handlers that the test controls. An "action" is a request that changes state, such
 /// as a POST.
 /// </summary>
-public sealed class HttpListenerTests : IDisposable
+public sealed class HttpServerTests : IRestEndpoints, IDisposable
 {
     private const string Action = "POST /wait HTTP/1.0\r\n\r\n";
 
@@ -27,34 +32,18 @@ public sealed class HttpListenerTests : IDisposable
 
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
-    private ListenerContext Context
-    {
-        get
+    private HttpServerOptions Options =>
+        new("test", new TlsAcceptor(TestApiServer.Clock, _log), TestApiServer.Clock, _log)
         {
-            var clock = TestApiServer.Clock;
-            var writer = new ReplyWriter(clock, "test", []);
-            return new ListenerContext(
-                HandleAsync,
-                writer,
-                writer,
-                new TlsAcceptor(clock, _log),
-                clock,
-                TimeSpan.FromMinutes(5)
-            )
-            {
-                Logger = _log,
-                OpenFileLimit = 65536,
-                ReleaseMemory = () => { },
-            };
-        }
-    }
+            ClientTimeout = TimeSpan.FromMinutes(5),
+        };
 
     public void Dispose() => _log.Dispose();
 
     [Fact]
-    public async Task UsesAtMostHalfOfFileDescriptors_EvenWhenHandlersWait()
+    public async Task LimitsConnections_EvenWhenHandlersWait()
     {
-        await using var listener = await StartAsync(Context with { OpenFileLimit = 40 });
+        await using var listener = await StartAsync(Options with { MaxConnections = 20 });
         using var clients = new RawClients(listener.Addresses[0].Port);
         for (var host = 1; host <= 40; host++)
         {
@@ -64,13 +53,13 @@ public sealed class HttpListenerTests : IDisposable
 
         Assert.Equal(200, await clients.SendAsync(host: 99));
         await Eventually.HoldsAsync("at most 20 connections", Timeout, () => listener.ConnectionCount <= 20, TestToken);
-        _reply.SetResult(HttpReply.StatusOnly(200));
+        _reply.SetResult(new HttpReply(200));
     }
 
     [Fact]
     public async Task RefusesFurtherActionsFromOneAddress_WhileTooManyAreInProgress()
     {
-        await using var listener = await StartAsync(Context);
+        await using var listener = await StartAsync(Options);
         using var clients = new RawClients(listener.Addresses[0].Port);
         var first = await clients.ConnectAsync(host: 1, Action);
         const int limit = ConnectionTable.MaxActionsPerAddress;
@@ -84,7 +73,7 @@ public sealed class HttpListenerTests : IDisposable
         Assert.Equal(200, await clients.SendAsync(host: 1));
         Assert.Equal(200, await clients.SendAsync(host: 2, "POST /now HTTP/1.0\r\n\r\n"));
 
-        _reply.SetResult(HttpReply.StatusOnly(200));
+        _reply.SetResult(new HttpReply(200));
         Assert.Equal(200, (await TestApiServer.ReadToEndAsync(first)).Code);
         Assert.Equal(200, await clients.SendAsync(host: 1, Action));
     }
@@ -92,7 +81,7 @@ public sealed class HttpListenerTests : IDisposable
     [Fact]
     public async Task AcceptsFirstActionFromAddress_WhenOthersHaveReachedTotalLimit()
     {
-        await using var listener = await StartAsync(Context);
+        await using var listener = await StartAsync(Options);
         using var clients = new RawClients(listener.Addresses[0].Port);
         for (var i = 0; i < ConnectionTable.MaxActions; i++)
         {
@@ -102,13 +91,13 @@ public sealed class HttpListenerTests : IDisposable
         await Eventually.HoldsAsync("all to wait", Timeout, () => _waiting == ConnectionTable.MaxActions, TestToken);
         Assert.Equal(503, await clients.SendAsync(host: 1, Action));
         Assert.Equal(200, await clients.SendAsync(host: 9, "POST /body HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}"));
-        _reply.SetResult(HttpReply.StatusOnly(200));
+        _reply.SetResult(new HttpReply(200));
     }
 
     [Fact]
     public async Task RefusesLargeBodyButAcceptsSmallOne_UnderLoad()
     {
-        await using var listener = await StartAsync(Context);
+        await using var listener = await StartAsync(Options);
         using var clients = new RawClients(listener.Addresses[0].Port);
         for (var i = 0; i < 20; i++)
         {
@@ -119,20 +108,21 @@ public sealed class HttpListenerTests : IDisposable
         var large = "POST /body HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n" + new string('a', 1_000_000);
         Assert.Equal(503, await clients.SendAsync(host: 1, large));
         Assert.Equal(200, await clients.SendAsync(host: 1, "POST /body HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}"));
-        _reply.SetResult(HttpReply.StatusOnly(200));
+        _reply.SetResult(new HttpReply(200));
     }
 
     [Fact]
     public async Task AcceptsActions_WhileOthersWaitForTheirBodies()
     {
-        await using var listener = await StartAsync(Context);
+        await using var listener = await StartAsync(Options);
         using var clients = new RawClients(listener.Addresses[0].Port);
-        for (var host = 1; host <= ConnectionTable.MaxActions; host++)
+        const string Head = "POST /body HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
+        for (var host = 1; host <= 2 * ConnectionTable.MaxActions; host++)
         {
-            await clients.ConnectAsync(host, "POST /body HTTP/1.0\r\nContent-Length: 2\r\n\r\n");
+            var socket = await clients.ConnectAsync(host, Head);
+            await socket.ReceiveAsync(new byte[64], TestToken); // The server now waits for the body.
         }
 
-        await Eventually.HoldsAsync("all to wait", Timeout, () => _waiting == ConnectionTable.MaxActions, TestToken);
         Assert.Equal(200, await clients.SendAsync(host: 99, "POST /body HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}"));
     }
 
@@ -141,7 +131,7 @@ public sealed class HttpListenerTests : IDisposable
     public async Task ReleasesMemory_AfterTheLoadHasEnded()
     {
         var released = new TaskCompletionSource();
-        await using var listener = await StartAsync(Context with { ReleaseMemory = () => released.TrySetResult() });
+        await using var listener = await StartAsync(Options with { ReleaseMemory = () => released.TrySetResult() });
         using (var clients = new RawClients(listener.Addresses[0].Port))
         {
             for (var i = 0; i < 200; i++)
@@ -163,10 +153,10 @@ public sealed class HttpListenerTests : IDisposable
     [Fact]
     public async Task LogsAndRetries_WhenAcceptFails()
     {
-        using var transport = new SocketTransport(backlog: 5, Context);
+        using var table = new ConnectionTable(Options);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var listener = transport.CreateListener(socket);
+        await using var listener = new ClientListener(socket, table, Options);
 
         var accepting = listener.AcceptAsync(TestToken).AsTask(); // Accepting fails until the socket listens.
         await Eventually.HoldsAsync(
@@ -184,28 +174,35 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task SchedulesAddressesRoundRobin_AndInterleavesExpeditedWork()
+    public async Task LanesTakeTurns()
     {
-        using var scheduler = new RestScheduler();
-        var (flood, check) = (new RestScheduler.Lane(), new RestScheduler.Lane());
+        var root = new Lane();
+        var (flood, check) = (new Lane(root), new Lane(root));
         var order = new ConcurrentQueue<string>();
-        scheduler
-            .Yield(lane: null, this)
-            .OnCompleted(() =>
-            {
-                Post(flood, "flood 1");
-                Post(flood, "flood 2");
-                Post(flood, "evicted");
-                Post(flood, "flood 3");
-                Post(check, "check");
-                scheduler.Expedite(flood, "evicted");
-            });
 
-        await Eventually.HoldsAsync("all work to run", Timeout, () => order.Count == 5, TestToken);
-        Assert.Equal(["flood 1", "evicted", "check", "flood 2", "flood 3"], order);
+        root.OnCompleted(() =>
+        {
+            Post(flood, "flood 1");
+            Post(flood, "flood 2");
+            Post(flood, "flood 3");
+            Post(check, "check");
+        });
 
-        void Post(RestScheduler.Lane lane, string name) =>
-            scheduler.Yield(lane, name).OnCompleted(() => order.Enqueue(name));
+        await Eventually.HoldsAsync("all work to run", Timeout, () => order.Count == 4, TestToken);
+        Assert.Equal(["flood 1", "check", "flood 2", "flood 3"], order);
+
+        void Post(Lane lane, string name) => lane.OnCompleted(() => order.Enqueue(name));
+    }
+
+    [Fact]
+    public async Task AppliesAccessRules_ToAnEndpointWithoutALevel()
+    {
+        var options = SecuredApi.ParseOptions(SecuredApi.Password);
+        await using var api = await TestApiServer.StartAsync(options: options, endpoints: _ => [this]);
+
+        Assert.Equal(401, (await api.SendAsync("GET", "/echo/a?b=c")).Code);
+        var response = await api.SendRawAsync($"GET /echo/a?b=c HTTP/1.1\r\n{SecuredApi.PasswordHeader}\r\n");
+        Assert.Equal((200, "ac"), (response.Code, response.Body));
     }
 
     [Theory]
@@ -244,23 +241,34 @@ public sealed class HttpListenerTests : IDisposable
         Assert.StartsWith("7 log messages", Assert.Single(_log.GetLines(LogLevel.Warning)), StringComparison.Ordinal);
     }
 
-    private Task<HttpListener> StartAsync(ListenerContext context) =>
-        HttpListener.StartAsync(("127.0.0.1", 0), backlog: 5, context, _log, TestToken);
-
-    private async ValueTask<HttpReply> HandleAsync(RestRequest request)
+    void IRestEndpoints.Map(IEndpointRouteBuilder routes)
     {
-        if (request.Target.FirstSegment == "wait")
-        {
-            Interlocked.Increment(ref _waiting);
-            return await _reply.Task;
-        }
+        routes.MapGet("/wait", () => _reply.Task).WithMetadata(AccessLevel.Public).AddEndpointFilter(CountAsync);
+        routes.MapPost("/wait", () => _reply.Task).AddEndpointFilter(CountAsync);
+        routes.MapPost("/now", () => new HttpReply(200));
+        routes.MapPost("/body", () => new HttpReply(200));
+        routes.MapMethods("/primary", ["OPTIONS"], () => new HttpReply(200)).WithMetadata(AccessLevel.Public);
+        routes.MapGet("/echo/{a}", (string a, string b) => HttpReply.Text(200, a + b));
+    }
 
-        if (request.Target.FirstSegment == "body")
-        {
-            Interlocked.Increment(ref _waiting);
-            await request.ReadBodyAsync();
-        }
+    private ValueTask<object?> CountAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
+    {
+        Interlocked.Increment(ref _waiting);
+        return next(context);
+    }
 
-        return HttpReply.StatusOnly(200);
+    private async Task<HttpServer> StartAsync(HttpServerOptions options)
+    {
+        await using var rest = await TestApiServer.StartAsync();
+        var pipeline = new RestPipeline(
+            () => (TestApiServer.Options, rest.Api.Access),
+            rest.Api.Endpoints.OfType<StatusEndpoints>().Single(),
+            rest.Api.Endpoints.OfType<FailsafeEndpoint>().Single(),
+            options.Clock,
+            _log
+        );
+        var server = new HttpServer(options with { AcceptsNonstandardRequests = true });
+        await server.StartAsync(("127.0.0.1", 0), application => pipeline.Configure(application, [this]), TestToken);
+        return server;
     }
 }

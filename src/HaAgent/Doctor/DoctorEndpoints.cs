@@ -4,12 +4,12 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Formats;
 using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Status;
-using HaAgent.Rest.Tls;
 using HaAgent.Runtime.Status;
 
-namespace HaAgent.Rest.Endpoints;
+namespace HaAgent.Doctor;
 
 /// <summary>Collects what <c>haagentctl doctor</c> needs from this member. Each method ends within seconds.</summary>
 internal interface IDoctorSource
@@ -26,59 +26,57 @@ internal interface IDoctorSource
 /// All use POST, so that the access rules of actions apply. However many clients there are, each endpoint does its
 /// work at most once a second, and serves a limited number of clients from the result.
 /// </remarks>
-internal sealed class DoctorEndpoints
+internal sealed class DoctorEndpoints : IRestEndpoints
 {
     public const int MaxClients = 8;
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    private readonly StatusResponseCache _status;
-    private readonly TlsAcceptor _tls;
+    private readonly StatusCache _status;
     private readonly TimeProvider _clock;
     private readonly CoalescedQuery<NodeDiagnosis> _diagnosis;
     private readonly CoalescedQuery<byte[]> _files;
     private readonly CoalescedQuery<SwitchoverBlockers> _blockers;
     private int _clientCount;
 
-    public DoctorEndpoints(
-        IDoctorSource? source,
-        StatusResponseCache status,
-        TlsAcceptor tls,
-        TimeProvider clock,
-        CancellationToken stoppingToken
-    )
+    public DoctorEndpoints(IDoctorSource source, StatusCache status, TimeProvider clock)
     {
-        (_status, _tls, _clock) = (status, tls, clock);
-        _diagnosis = CreateQuery(
-            async () => source is not null && status.Status is { } latest ? await source.DiagnoseAsync(latest) : null,
-            stoppingToken
+        (_status, _clock) = (status, clock);
+        _diagnosis = CreateQuery(async () => status.Latest is { } latest ? await source.DiagnoseAsync(latest) : null);
+        _blockers = CreateQuery(async () =>
+            status.Latest is { } latest ? await source.FindBlockersAsync(latest) : null
         );
-        _blockers = CreateQuery(
-            async () =>
-                source is not null && status.Status is { } latest ? await source.FindBlockersAsync(latest) : null,
-            stoppingToken
-        );
-        _files = CreateQuery(
-            async () =>
-                source is null
-                    ? null
-                    : JsonSerializer.SerializeToUtf8Bytes(
-                        await source.ReadSupportFilesAsync(),
-                        DoctorJson.Default.SupportFileArray
-                    ),
-            stoppingToken
+        _files = CreateQuery<byte[]>(async () =>
+            JsonSerializer.SerializeToUtf8Bytes(
+                await source.ReadSupportFilesAsync(),
+                DoctorJson.Default.SupportFileArray
+            )
         );
     }
 
-    public async ValueTask<HttpReply> DiagnoseAsync(RestRequest request, AccessRules access)
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes
+            .MapPost("/" + DiagnosisReply.Path, DiagnoseAsync)
+            .WithMetadata(AccessLevel.Monitoring)
+            .DescribeJson("The measurements for haagentctl doctor");
+        routes.MapPost("/" + SupportFile.Path, GetSupportFilesAsync).DescribeJson("The redacted settings and logs");
+        routes.MapPost("/" + SwitchoverBlockers.Path, GetBlockersAsync).DescribeJson("What would delay a switchover");
+    }
+
+    private ValueTask<bool> MayReadFilesAsync(HttpRequest request) =>
+        AccessRules.For(request).MayReadFilesAsync(request, _status.Latest?.LastCluster);
+
+    private async Task<HttpReply> DiagnoseAsync(HttpRequest request)
     {
         var receivedAt = _clock.GetUtcNow();
-        var mayReadErrors = await access.MayReadFilesAsync(request, _status.Status?.LastCluster);
-        return await RespondAsync(_diagnosis, node =>
+        var (access, tls) = (AccessRules.For(request), request.GetSession().Tls);
+        var mayReadErrors = await MayReadFilesAsync(request);
+        return await RespondAsync(request, _diagnosis, node =>
         {
             var reply = JsonSerializer.SerializeToNode(
-                new DiagnosisReply(receivedAt, _clock.GetUtcNow(), access.IsProtected, _tls.Current?.NotAfter, node),
+                new DiagnosisReply(receivedAt, _clock.GetUtcNow(), access.IsProtected, tls.Current?.NotAfter, node),
                 DoctorJson.Default.DiagnosisReply
             );
             if (!mayReadErrors)
@@ -90,16 +88,16 @@ internal sealed class DoctorEndpoints
         });
     }
 
-    public async ValueTask<HttpReply> GetSupportFilesAsync(RestRequest request, AccessRules access) =>
-        await access.MayReadFilesAsync(request, _status.Status?.LastCluster)
-            ? await RespondAsync(_files, body => body)
+    private async Task<HttpReply> GetSupportFilesAsync(HttpRequest request) =>
+        await MayReadFilesAsync(request)
+            ? await RespondAsync(request, _files, body => body)
             : HttpReply.Text(403, "An unprotected API sends its logs only to loopback and to the hosts of the members");
 
     /// <remarks>The text of a query is as confidential as the log.</remarks>
-    public async ValueTask<HttpReply> GetBlockersAsync(RestRequest request, AccessRules access)
+    private async Task<HttpReply> GetBlockersAsync(HttpRequest request)
     {
-        var mayReadQueries = await access.MayReadFilesAsync(request, _status.Status?.LastCluster);
-        return await RespondAsync(_blockers, blockers =>
+        var mayReadQueries = await MayReadFilesAsync(request);
+        return await RespondAsync(request, _blockers, blockers =>
             JsonSerializer.SerializeToUtf8Bytes(
                 mayReadQueries ? blockers : blockers with { Queries = [] },
                 DoctorJson.Default.SwitchoverBlockers
@@ -121,7 +119,11 @@ internal sealed class DoctorEndpoints
         }
     }
 
-    private async ValueTask<HttpReply> RespondAsync<T>(CoalescedQuery<T> query, Func<T, byte[]> render)
+    private async ValueTask<HttpReply> RespondAsync<T>(
+        HttpRequest request,
+        CoalescedQuery<T> query,
+        Func<T, byte[]> render
+    )
         where T : class
     {
         try
@@ -131,11 +133,8 @@ internal sealed class DoctorEndpoints
                 return HttpReply.Text(503, "Too many diagnostic requests are in progress");
             }
 
-            return await query.GetAsync(Timeout) is { } result
-                ? HttpReply.Json(200, render(result)) with
-                {
-                    AdditionalHeaderLines = HttpReply.NoSniff,
-                }
+            return await query.GetAsync(Timeout).AsTask().WaitAsync(request.GetStoppingToken()) is { } result
+                ? HttpReply.Json(200, render(result))
                 : HttpReply.Text(503, "The agent is starting, stopping or overloaded");
         }
         finally
@@ -144,11 +143,11 @@ internal sealed class DoctorEndpoints
         }
     }
 
-    private CoalescedQuery<T> CreateQuery<T>(Func<Task<T?>> collect, CancellationToken stoppingToken)
+    private CoalescedQuery<T> CreateQuery<T>(Func<Task<T?>> collect)
         where T : class
     {
         var pause = Task.CompletedTask;
-        return new CoalescedQuery<T>(CollectAfterPauseAsync, () => Timeout, _clock, stoppingToken);
+        return new CoalescedQuery<T>(CollectAfterPauseAsync, () => Timeout, _clock, CancellationToken.None);
 
         async Task<T?> CollectAfterPauseAsync()
         {
@@ -159,7 +158,7 @@ internal sealed class DoctorEndpoints
             }
             finally
             {
-                pause = Task.Delay(MinInterval, _clock, stoppingToken);
+                pause = Task.Delay(MinInterval, _clock);
             }
         }
     }
