@@ -62,6 +62,8 @@ internal static class BuildCommandLine
             CreateVerb("docs", "Build the documentation site into artifacts/site.")
                 .WithAction(_ => DocumentationSite.BuildAsync(cancellation)),
             CreateVerb("decisions", "Regenerate docs/decisions.md.").WithAction(_ => suites.WriteDecisionsAsync()),
+            CreateVerb("settings", "Regenerate docs/settings.md and the JSON Schema.")
+                .WithAction(_ => suites.WriteSettingsAsync()),
             CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
             CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
             CreateVerb("clean", "Remove all build output."), // implemented in build.sh

@@ -4,6 +4,7 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Settings;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs;
@@ -11,6 +12,27 @@ namespace HaAgent.Dcs;
 /// <summary>Chooses the DCS backend for the agent and for <c>haagentctl</c>. No other code names a backend.</summary>
 public static class DcsFactory
 {
+    /// <summary>The configuration sections of all backends.</summary>
+    public static readonly SettingSection[] Sections =
+    [
+        .. DcsSchema.Mount(ConsulSchema.Section, ConsulOptions.SectionName),
+        .. DcsSchema.Mount(EtcdSchema.Section, "etcd3"),
+        .. DcsSchema.Mount(EtcdSchema.Section, "etcd"),
+    ];
+
+    /// <summary>
+    /// Returns the endpoints of a DCS section, and the setting that gives them. There are none with SRV discovery.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The address is missing or malformed.</exception>
+    public static (Setting Source, Uri[] Urls) ReadEndpoints(SettingValues section)
+    {
+        var (source, urls) =
+            section.Path == ConsulOptions.SectionName
+                ? ConsulOptions.ReadEndpoints(section)
+                : EtcdOptions.ReadEndpoints(section);
+        return (source, source == EtcdSchema.Srv ? [] : urls);
+    }
+
     /// <summary>Validates a DCS section of the configuration and returns its backend. Opens no connection.</summary>
     /// <param name="sectionName">The name of the section, which selects the backend, such as <c>etcd3</c>.</param>
     /// <param name="section">The content of the section.</param>

@@ -146,7 +146,13 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         // Open the guard before the DCS client starts, because the guard must record each lease that the member key
         // uses.
-        _guard = LeaseGuard.Open(options, GetLeaseGuarantee, Clock, log.CreateLogger("HaAgent.Guard"));
+        _guard = LeaseGuard.Open(
+            options.Local.Root,
+            options.RunDirectory,
+            GetLeaseGuarantee,
+            Clock,
+            log.CreateLogger("HaAgent.Guard")
+        );
         _dcs = StartDcsClient();
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
         _serviceRegistry = _dcs.StartServiceRegistry(() =>

@@ -1,5 +1,4 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Guard;
 using HaAgent.Logging;
@@ -11,6 +10,7 @@ using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Settings;
 using HaAgent.Setup;
+using HaAgent.Setup.Validation;
 using HaAgent.Systemd;
 using HaAgent.Upgrade;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -59,10 +59,11 @@ internal static class Program
             return arguments.Command switch
             {
                 AgentArguments.AgentCommand.Run when arguments.FollowsLeader => await FollowLeaderCommand.RunAsync(
-                    arguments.ConfigPath
+                    arguments.ConfigPath,
+                    AgentSchema.Local
                 ),
                 AgentArguments.AgentCommand.Validate when arguments.FollowsLeader =>
-                    await FollowLeaderCommand.ValidateAsync(arguments.ConfigPath),
+                    await FollowLeaderCommand.ValidateAsync(arguments.ConfigPath, AgentSchema.Local),
                 AgentArguments.AgentCommand.Validate => await ValidateCommand.RunAsync(arguments),
                 AgentArguments.AgentCommand.Generate or AgentArguments.AgentCommand.GenerateSample =>
                     await GenerateCommand.RunAsync(arguments),
@@ -163,7 +164,7 @@ internal static class Program
     )
     {
         var environment = ProcessEnvironment.Capture();
-        var local = LocalConfiguration.Load(arguments.ConfigPath, environment);
+        var local = LocalConfiguration.Load(arguments.ConfigPath, environment, AgentSchema.Local);
         var notices = await StartupCheck.RunAsync(local, CancellationToken.None);
         var options = AgentOptions.Load(local, environment);
         var problems = await PostgresPreflight.CheckAsync(

@@ -291,12 +291,7 @@ internal sealed class Given
 
     /// <summary>Configures a <c>pre_promote</c> script.</summary>
     public Given WithPrePromoteScript() =>
-        WithSettings(s =>
-            s with
-            {
-                Commands = OperatorCommands.Read(new JsonObject { ["pre_promote"] = "ask" }, null, []),
-            }
-        );
+        WithSettings(s => s with { Commands = OperatorCommands.Read(new JsonObject { ["pre_promote"] = "ask" }) });
 
     /// <summary>Turns on synchronous replication and writes <c>/sync</c> with the leader <c>a</c>.</summary>
     /// <param name="quorum">

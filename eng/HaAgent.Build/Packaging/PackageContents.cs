@@ -31,6 +31,7 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         // The examples are not in share/doc, because minimal installations omit that directory.
         AddSharedFiles("examples");
         AddSharedFiles("monitoring");
+        AddSharedFiles("schema");
 
         var prefix = format == PackageFormat.Tar ? "/usr/local" : "/usr";
         tree.AddText($"{_usr}lib/systemd/system/haagent.service", SystemdUnits.CreateService(prefix));

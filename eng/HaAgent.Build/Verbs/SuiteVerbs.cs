@@ -66,6 +66,12 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     public Task<int> WriteDecisionsAsync() =>
         RegenerateAsync(Suites.Core.WithVariable("HAAGENT_WRITE_DECISIONS", "1"), "DecisionsDocumentTests");
 
+    public Task<int> WriteSettingsAsync() =>
+        RegenerateAsync(
+            new TestSuite("HaAgent.Tests").WithVariable("HAAGENT_WRITE_SETTINGS", "1"),
+            "SettingsReferenceTests"
+        );
+
     public Task<int> WriteManualPageAsync() =>
         RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "ManPageTests");
 

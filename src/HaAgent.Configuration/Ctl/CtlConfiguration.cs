@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Validation;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
@@ -47,9 +46,6 @@ public sealed class CtlConfiguration
     /// <summary>The default cluster name; null if it is not set.</summary>
     public string? Scope => ValueParsers.GetText(Root["scope"]) is { Length: > 0 } scope ? scope : null;
 
-    /// <summary>The DCS namespace as configured; <c>service</c> if it is not set.</summary>
-    public string Namespace => ValueParsers.GetText(Root["namespace"]) ?? "service";
-
     /// <summary>Returns the name and the content of the DCS section.</summary>
     /// <exception cref="ConfigurationException">There is no section for a supported DCS.</exception>
     public (string Name, JsonObject Section) GetDcsSection() => DcsSections.Choose(Root);
@@ -61,6 +57,7 @@ public sealed class CtlConfiguration
     /// <summary>Loads the configuration file, and then applies the environment variables and the DCS URL.</summary>
     /// <param name="optionPath">The value of the <c>-c</c> option, or null.</param>
     /// <param name="environment">The environment variables of the process.</param>
+    /// <param name="dcsSections">The sections of the DCS backends.</param>
     /// <param name="dcsUrl">The value of the <c>-d</c> option or of <c>DCS_URL</c>, or null.</param>
     /// <exception cref="ConfigurationException">
     /// The specified file is unreadable, or the YAML, a setting or the DCS URL is invalid.
@@ -68,22 +65,37 @@ public sealed class CtlConfiguration
     public static CtlConfiguration Load(
         string? optionPath,
         IReadOnlyDictionary<string, string> environment,
+        IEnumerable<SettingSection> dcsSections,
         string? dcsUrl = null
     )
     {
-        var path = FindPath(optionPath, environment);
-        var overlay = EnvironmentOverlay.Read(environment);
-        var variableErrors = overlay.GetEffectiveErrors(hasFile: path is not null);
-        LocalConfigurationChecks.ThrowFirst(
-            variableErrors
-                .Where(variableError => UsedSections.Contains(variableError.Section))
-                .Select(variableError => variableError.Error)
+        var schema = SettingSchema.Compose(
+            SettingScope.Local,
+            [
+                MemberSchema.Section,
+                .. dcsSections,
+                RestApiSchema.Section,
+                CtlSchema.Section,
+                .. UnsupportedSchema.Sections,
+            ]
         );
-        var root = LocalConfiguration.MergeSources(path, overlay);
-        SettingTree.RejectNulCharacters(root);
+        var path = FindPath(optionPath, environment);
+        var overlay = EnvironmentOverlay.Read(environment, schema);
+        var variableErrors = overlay.GetEffectiveErrors(hasFile: path is not null);
+        if (variableErrors.FirstOrDefault(variable => UsedSections.Contains(variable.Section)) is { } invalid)
+        {
+            throw invalid.Error;
+        }
+
+        var root = LocalConfiguration.MergeSources(path, overlay, schema);
+        ConfigurationFiles.RejectNulCharacters(root);
         LegacySettings.Upgrade(root);
-        var warnings = UnknownKeyCheck.Run(root, overlay.Unknown, UsedSections);
-        LocalConfigurationChecks.ThrowFirst(SettingTypeChecker.CheckClient(root));
+        var warnings = new UnknownKeyCheck(schema, root).Run(overlay.Unknown, UsedSections);
+        if (schema.FindErrors(root).FirstOrDefault(error => IsUsed(error.Setting!)) is { } first)
+        {
+            throw first;
+        }
+
         if (!string.IsNullOrEmpty(dcsUrl))
         {
             DcsUrl.Parse(dcsUrl).ApplyTo(root);
@@ -133,4 +145,8 @@ public sealed class CtlConfiguration
 
         return (explicitPath is null ? defaults : [explicitPath]).FirstOrDefault(FileAccessChecks.CanRead);
     }
+
+    private static bool IsUsed(string path) =>
+        path is "scope" or "namespace" or "restapi" or "restapi.certfile" or "restapi.cafile"
+        || UsedSections.Contains(path.Split('.')[0]);
 }

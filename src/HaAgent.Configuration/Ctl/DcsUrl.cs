@@ -34,8 +34,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         "cert",
         "key",
         "username",
-        .. SecretFiles.GetKeyVariants("password"),
-        .. SecretFiles.GetKeyVariants("token"),
+        .. Setting.GetSecretKeys("password"),
+        .. Setting.GetSecretKeys("token"),
         "dc",
     ];
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Yaml;
 
 namespace HaAgent.Configuration.Generating;
@@ -18,13 +19,7 @@ public static class ConfigurationRenderer
         "restapi",
         "ctl",
         "citus",
-        "consul",
-        "etcd",
-        "etcd3",
-        "exhibitor",
-        "kubernetes",
-        "raft",
-        "zookeeper",
+        .. DcsSections.Known,
         "bootstrap",
         "postgresql",
         "watchdog",

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Generating;
 
@@ -20,33 +21,26 @@ public static class ConfigurationTemplate
     public static JsonObject Create(
         string hostName,
         JsonObject parameters,
-        IReadOnlyDictionary<string, string> environment
+        IReadOnlyDictionary<string, string> environment,
+        SettingSchema schema
     )
     {
         var address = HostAddressFinder.Find(hostName);
+        var dcs = CreateDefaults(TimingSchema.Ttl, TimingSchema.LoopWait, TimingSchema.RetryTimeout);
+        dcs["postgresql"] = new JsonObject { ["use_slots"] = true, ["parameters"] = parameters };
         var root = new JsonObject
         {
             ["scope"] = Placeholder.Text,
             ["name"] = hostName,
-            ["log"] = new JsonObject
-            {
-                ["type"] = "plain",
-                ["level"] = "INFO",
-                ["traceback_level"] = "ERROR",
-                ["format"] = LogOptions.DefaultFormat,
-                ["max_queue_size"] = new LogOptions().MaxQueueSize,
-            },
+            ["log"] = CreateDefaults(
+                LogSchema.IsJson,
+                LogSchema.Level,
+                LogSchema.TracebackAtDebug,
+                LogSchema.Format,
+                LogSchema.MaxQueueSize
+            ),
             ["restapi"] = new JsonObject { ["listen"] = address + ":8008", ["connect_address"] = address + ":8008" },
-            ["bootstrap"] = new JsonObject
-            {
-                ["dcs"] = new JsonObject
-                {
-                    ["ttl"] = 30,
-                    ["loop_wait"] = 10,
-                    ["retry_timeout"] = 10,
-                    ["postgresql"] = new JsonObject { ["use_slots"] = true, ["parameters"] = parameters },
-                },
-            },
+            ["bootstrap"] = new JsonObject { ["dcs"] = dcs },
             ["postgresql"] = new JsonObject
             {
                 ["listen"] = address + ":5432",
@@ -68,7 +62,7 @@ public static class ConfigurationTemplate
                 ["nostream"] = false,
             },
         };
-        ApplyEnvironment(root, environment);
+        ApplyEnvironment(root, environment, schema);
         if (!DcsSections.Known.Any(name => root[name] is not null))
         {
             root["etcd3"] = new JsonObject { ["hosts"] = Placeholder.Text };
@@ -103,21 +97,25 @@ public static class ConfigurationTemplate
         root["bootstrap"]!["dcs"]!["postgresql"]!["use_pg_rewind"] = true;
     }
 
-    private static void ApplyEnvironment(JsonObject root, IReadOnlyDictionary<string, string> environment)
+    private static void ApplyEnvironment(
+        JsonObject root,
+        IReadOnlyDictionary<string, string> environment,
+        SettingSchema schema
+    )
     {
-        var overlay = EnvironmentOverlay.Read(environment);
+        var overlay = EnvironmentOverlay.Read(environment, schema);
         if (overlay.Errors is [var first, ..])
         {
             throw first.Error;
         }
 
-        SettingTree.RejectNulCharacters(overlay.Patch);
+        ConfigurationFiles.RejectNulCharacters(overlay.Patch);
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
         {
             // Remove the placeholder if the password comes from a file or a systemd credential. The key "password" must
             // not be set together with either of them.
-            var hasPasswordFile = SecretFiles.GetKeyVariants("password").Skip(1).Any(user.ContainsKey);
+            var hasPasswordFile = Setting.GetSecretKeys("password").Skip(1).Any(user.ContainsKey);
             if (hasPasswordFile && ValueParsers.GetText(user["password"]) == Placeholder.Text)
             {
                 user.Remove("password");
@@ -148,6 +146,9 @@ public static class ConfigurationTemplate
             .MaxBy(directory => ValueParsers.ParseInteger(new string([.. directory.Where(char.IsAsciiDigit)])))
             ?? "";
     }
+
+    private static JsonObject CreateDefaults(params Setting[] settings) =>
+        new(settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Default?.DeepClone())));
 
     private static JsonObject CreateUser(string name) => new() { ["username"] = name, ["password"] = Placeholder.Text };
 }

@@ -23,14 +23,14 @@ internal static class ConfigurationFiles
 
     public static bool Exists(string path) => File.Exists(path) || Directory.Exists(path);
 
-    public static JsonObject Read(string path)
+    public static JsonObject Read(string path, SettingSchema schema)
     {
         if (Directory.Exists(path))
         {
             var merged = new JsonObject();
             foreach (var file in ListYamlFiles(path))
             {
-                MergePatch.Apply(merged, ReadFile(file));
+                MergePatch.Apply(merged, ReadFile(file, schema));
             }
 
             return merged;
@@ -38,8 +38,27 @@ internal static class ConfigurationFiles
 
         // The error message is Patroni's wording.
         return FileAccessChecks.IsRegularFile(path)
-            ? ReadFile(path)
+            ? ReadFile(path, schema)
             : throw new ConfigurationException("invalid config path");
+    }
+
+    /// <summary>
+    /// Rejects NUL characters, which no path, command line, environment variable or PostgreSQL setting can contain.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A key or a value contains a NUL character.</exception>
+    public static void RejectNulCharacters(JsonObject root)
+    {
+        foreach (var (value, path) in new SettingValues(root).GetDescendants())
+        {
+            if ((path + ValueParsers.GetText(value)).Contains('\0', StringComparison.Ordinal))
+            {
+                throw new ConfigurationException(
+                    KeySpelling.StripValue(path),
+                    value: null,
+                    "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL."
+                );
+            }
+        }
     }
 
     private static string[] ListYamlFiles(string directory)
@@ -61,7 +80,7 @@ internal static class ConfigurationFiles
         }
     }
 
-    private static JsonObject ReadFile(string file)
+    private static JsonObject ReadFile(string file, SettingSchema schema)
     {
         string text;
         try
@@ -77,20 +96,22 @@ internal static class ConfigurationFiles
             throw CreateReadError(file, error);
         }
 
-        return Parse(text, file);
+        return Parse(text, file, schema);
     }
 
     /// <summary>
     /// Parses the text of a configuration. <paramref name="source"/> identifies the source in error messages.
     /// </summary>
     /// <exception cref="ConfigurationException">The YAML is malformed, or its root is not a map.</exception>
-    public static JsonObject Parse(string text, string source) =>
-        Yaml11.Parse(text, source, CheckRepeatedSection) as JsonObject
+    public static JsonObject Parse(string text, string source, SettingSchema schema) =>
+        Yaml11.Parse(text, source, (name, earlier, later) => CheckRepeatedSection(schema, name, earlier, later))
+            as JsonObject
         ?? throw new ConfigurationException($"invalid config file {source}");
 
     /// <summary>YAML keeps only the last of two sections with the same name.</summary>
-    private static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later) =>
+    private static void CheckRepeatedSection(SettingSchema schema, string name, JsonNode? earlier, JsonNode? later) =>
         ProtectiveSetting.RequireKept(
+            schema,
             new JsonObject { [name] = earlier?.DeepClone() },
             new JsonObject { [name] = later?.DeepClone() },
             $"has no effect, because a second {name} section replaces this one. Merge the two sections."

@@ -28,12 +28,6 @@ public static class DcsSections
     /// <summary>The supported sections. As in Patroni, the first one that is configured is used.</summary>
     public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3"];
 
-    /// <summary>The keys that specify the etcd address, in order of precedence. At least one is required.</summary>
-    public static readonly ImmutableArray<string> AddressKeys = ["proxy", "url", "hosts", "host", "srv", "srv_suffix"];
-
-    /// <summary>Aliases of <c>srv</c>.</summary>
-    public static readonly ImmutableArray<string> SrvAliases = ["discovery_srv", "srv_domain"];
-
     /// <summary>Returns the first supported section that exists and is not empty.</summary>
     /// <exception cref="ConfigurationException">
     /// No supported section is configured. The message is Patroni's wording, followed by advice for <c>haagentctl</c>
@@ -49,6 +43,37 @@ public static class DcsSections
                 + "\n"
                 + GetAdvice(root)
         );
+
+    /// <summary>Like <see cref="Choose"/>, but with advice for an agent.</summary>
+    public static (string Name, JsonObject Section) Require(JsonObject root) =>
+        Find(root)
+        ?? throw new ConfigurationException(
+            "etcd3",
+            value: null,
+            "is not set. Specify the DCS, e.g. etcd3: {hosts: [10.0.0.1:2379]} or consul: {host: 127.0.0.1:8500}."
+        );
+
+    /// <summary>Returns warnings about the choice of the section.</summary>
+    internal static List<string> FindWarnings(JsonObject root)
+    {
+        var name = Find(root)?.Name;
+        var warnings = new List<string>();
+        if (name == "etcd")
+        {
+            warnings.Add(
+                "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. If Patroni runs with this section, the two agents cannot share the cluster: see docs/migration.md. Otherwise rename it to etcd3."
+            );
+        }
+
+        foreach (var other in Supported.Where(other => other != name && IsConfigured(root, other)))
+        {
+            warnings.Add(
+                $"{other}: is ignored, because the {name} section is also present and takes precedence. Remove one of them."
+            );
+        }
+
+        return warnings;
+    }
 
     private static string GetAdvice(JsonObject root)
     {

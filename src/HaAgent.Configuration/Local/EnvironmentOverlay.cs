@@ -33,51 +33,62 @@ internal sealed record EnvironmentOverlay(
     private const string HaAgentPrefix = "HAAGENT_";
     private const string PatroniPrefix = "PATRONI_";
 
+    /// <summary>The variables that contain the whole configuration as YAML, in order of precedence.</summary>
+    private static readonly string[] InlineNames = [HaAgentPrefix + "CONFIGURATION", PatroniPrefix + "CONFIGURATION"];
+
     /// <summary>
-    /// Reads the variables. <c>HAAGENT_X</c> takes precedence over <c>PATRONI_X</c>. An empty variable counts as unset,
-    /// unless it is recognized by its suffix (<see cref="EnvironmentNames.FindGenericType"/>); such a variable clears
-    /// the setting.
+    /// Reads the variables. An empty one counts as unset, unless its setting is <see
+    /// cref="SettingTraits.ClearedByEmptyVariable"/>.
     /// </summary>
-    public static EnvironmentOverlay Read(IReadOnlyDictionary<string, string> environment)
+    public static EnvironmentOverlay Read(IReadOnlyDictionary<string, string> environment, SettingSchema schema)
     {
+        var variables = ListVariables(schema).ToList();
         var patch = new JsonObject();
-        var recognized = ImmutableArray.CreateBuilder<string>();
         var errors = new List<VariableError>();
-        var unknown = new List<UnknownKey>();
-        string? inline = null;
-        var inlineName = PatroniPrefix + EnvironmentNames.WholeConfiguration;
-
-        // Variables with a higher precedence come later and overwrite earlier ones.
-        foreach (var variable in OrderByAscendingPrecedence(environment))
+        foreach (var variable in variables.Where(variable => environment.ContainsKey(variable.Name)))
         {
-            var handled = true;
-            if (variable.Name == EnvironmentNames.WholeConfiguration)
+            try
             {
-                (inline, inlineName) =
-                    variable.Value.Length > 0 ? (variable.Value, variable.FullName) : (inline, inlineName);
+                Apply(patch, variable, environment[variable.Name]);
             }
-            else if (FindTarget(variable) is { } target)
+            catch (ConfigurationException error)
             {
-                SetValue(patch, target, variable, errors);
-            }
-            else
-            {
-                handled = TrySetGenericValue(patch, variable, errors);
-            }
-
-            if (handled)
-            {
-                recognized.Add(variable.FullName);
-            }
-            else if (variable.Value.Length > 0 && FindIntendedPath(variable.Name) is { } path)
-            {
-                var dot = path.LastIndexOf('.');
-                unknown.Add(new(variable.FullName, path[..Math.Max(0, dot)], path[(dot + 1)..], variable.Value));
+                errors.Add(new(variable.Section.Split('.')[0], error));
             }
         }
 
-        return new EnvironmentOverlay(patch, inline, inlineName, recognized.ToImmutable(), [.. errors], [.. unknown]);
+        var known = variables.Select(variable => variable.Name).Concat(InlineNames).ToList();
+        var unknown = environment
+            .Where(pair => pair.Value != "" && !known.Contains(pair.Key))
+            .Select(pair => DescribeUnknown(pair.Key, pair.Value, schema, variables))
+            .OfType<UnknownKey>()
+            .OrderBy(key => key.Name, StringComparer.Ordinal)
+            .ToImmutableArray();
+        var inlineName = Array.Find(InlineNames, name => environment.GetValueOrDefault(name, "") != "");
+        return new(
+            patch,
+            inlineName is null ? null : environment[inlineName],
+            inlineName ?? "",
+            [.. known.Where(environment.ContainsKey), .. unknown.Select(key => key.Name)],
+            [.. errors],
+            unknown
+        );
     }
+
+    /// <summary>Returns the variables of a schema. Of those for one setting, a later one takes precedence.</summary>
+    public static IEnumerable<SettingVariable> ListVariables(SettingSchema schema) =>
+        from section in schema.Sections
+        where section.VariablePrefix is not null
+        from setting in section.Settings
+        where !setting.Has(SettingTraits.NoVariable)
+        let parent = SettingValues.Join(section.Path, setting.RelativePath)[..^setting.Key.Length].TrimEnd('.')
+        from key in setting.Has(SettingTraits.FromFile)
+            ? Setting.GetSecretKeys(setting.Key)
+            : [setting.Key, .. setting.Siblings]
+        let olderNames = key == setting.Key ? setting.OlderVariables : []
+        from name in olderNames.Append(section.VariablePrefix + key.ToUpperInvariant())
+        from prefix in section.IsExtension ? [HaAgentPrefix] : new[] { PatroniPrefix, HaAgentPrefix }
+        select new SettingVariable(prefix + name, parent, key, setting);
 
     /// <summary>
     /// Returns the errors in the variables that take effect. If inline YAML is used instead of a file, all variables
@@ -85,204 +96,82 @@ internal sealed record EnvironmentOverlay(
     /// </summary>
     public ImmutableArray<VariableError> GetEffectiveErrors(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
-    private static IEnumerable<PrefixedVariable> OrderByAscendingPrecedence(
-        IReadOnlyDictionary<string, string> environment
-    )
-    {
-        var all = new[] { PatroniPrefix, HaAgentPrefix }.SelectMany(prefix =>
-            environment
-                .Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
-                .Select(pair => new PrefixedVariable(pair.Key, pair.Key[prefix.Length..], pair.Value))
-        );
-        return all.OrderBy(variable => EnvironmentNames.Legacy.ContainsKey(variable.Name) ? 0 : 1)
-            .ThenBy(variable => variable.HasHaAgentPrefix ? 1 : 0)
-            .ThenBy(variable => variable.Name, StringComparer.Ordinal);
-    }
-
     /// <summary>Returns null for a variable of another program, such as <c>PATRONI_VERSION</c> in an image.</summary>
-    private static string? FindIntendedPath(string name)
-    {
-        if (KeySpelling.FindIntendedKey(name, EnvironmentNames.Fixed.Keys) is { } similar)
-        {
-            return EnvironmentNames.Fixed[similar].Path;
-        }
-
-        return name.ToLowerInvariant().Split('_', 2) switch
-        {
-            [var user, var key] when PostgresAuthenticationKeys.Users.Contains(user) =>
-                $"postgresql.authentication.{user}.{key}",
-            [var section, var key] when KnownKeys.Find(section) is not null => $"{section}.{key}",
-            _ => null,
-        };
-    }
-
-    private static VariableTarget? FindTarget(PrefixedVariable variable)
-    {
-        var name = EnvironmentNames.Legacy.GetValueOrDefault(variable.Name, variable.Name);
-        return name switch
-        {
-            "GUARD" when variable.HasHaAgentPrefix => new VariableTarget("haagent.guard", VariableType.Text),
-            "RUN_DIR" when variable.HasHaAgentPrefix => new VariableTarget("haagent.run_dir", VariableType.Text),
-            "SCRIPT_TIMEOUT" when variable.HasHaAgentPrefix => new VariableTarget(
-                "haagent.script_timeout",
-                VariableType.Text
-            ),
-            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.HasHaAgentPrefix =>
-                new VariableTarget("haagent." + name.ToLowerInvariant(), VariableType.Text),
-            "WEB_LISTEN" or "WEB_READ_ONLY" or "WEB_ALLOWED_HOSTS" when variable.HasHaAgentPrefix => new VariableTarget(
-                "haagent.web." + name["WEB_".Length..].ToLowerInvariant(),
-                VariableType.Text
-            ),
-            "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget(
-                "kubernetes.retriable_http_codes",
-                VariableType.List
-            ),
-            _ => EnvironmentNames.Fixed.GetValueOrDefault(name),
-        };
-    }
-
-    private static void SetValue(
-        JsonObject patch,
-        VariableTarget target,
-        PrefixedVariable variable,
-        List<VariableError> errors
+    private static UnknownKey? DescribeUnknown(
+        string name,
+        string value,
+        SettingSchema schema,
+        List<SettingVariable> variables
     )
     {
-        var keys = target.Path.Split('.');
-        if (variable.Value.Length > 0 && TryConvert(variable, target.Type, keys[0], errors) is { } value)
+        if (name.Split('_', 3) is not ["PATRONI" or "HAAGENT", var word, .. var rest])
         {
-            GetOrAddSection(patch, keys[..^1])[keys[^1]] = value;
-        }
-    }
-
-    /// <summary>
-    /// Applies a variable of the form <c>SECTION_SUFFIX</c> to the patch. Returns whether the name is recognized, even
-    /// if the value is invalid or ignored.
-    /// </summary>
-    private static bool TrySetGenericValue(JsonObject patch, PrefixedVariable variable, List<VariableError> errors)
-    {
-        var split = variable.Name.IndexOf('_', StringComparison.Ordinal);
-        if (split <= 0)
-        {
-            return false;
-        }
-
-        var (section, suffix) = (variable.Name[..split], variable.Name[(split + 1)..]);
-        if (EnvironmentNames.FindGenericType(section, suffix) is not { } type)
-        {
-            return false;
-        }
-
-        // Ignore a URL where a number is expected. For a service named patroni-etcd, Kubernetes sets
-        // PATRONI_ETCD_PORT=tcp://ADDRESS:PORT in every pod.
-        if (type == VariableType.Integer && variable.Value.Contains("://", StringComparison.Ordinal))
-        {
-            return true;
-        }
-
-        // Store an empty value too, so that the variable can clear a setting from the file.
-        var value =
-            variable.Value.Length == 0
-                ? JsonValue.Create("")
-                : TryConvert(variable, type, section.ToLowerInvariant(), errors);
-        if (value is not null)
-        {
-            GetOrAddSection(patch, [section.ToLowerInvariant()])[suffix.ToLowerInvariant()] = value;
-        }
-
-        return true;
-    }
-
-    private static JsonObject GetOrAddSection(JsonObject root, string[] keys)
-    {
-        foreach (var key in keys)
-        {
-            if (root[key] is not JsonObject inner)
-            {
-                root[key] = inner = [];
-            }
-
-            root = inner;
-        }
-
-        return root;
-    }
-
-    private static JsonNode? TryConvert(
-        PrefixedVariable variable,
-        VariableType type,
-        string section,
-        List<VariableError> errors
-    )
-    {
-        try
-        {
-            // The runtime replaces invalid UTF-8 with U+FFFD, so that character indicates a wrong encoding.
-            if (variable.Value.Contains('\ufffd', StringComparison.Ordinal))
-            {
-                throw new ConfigurationException(
-                    variable.FullName,
-                    value: null,
-                    "is not UTF-8 text. Set the variable in UTF-8."
-                );
-            }
-
-            return Convert(variable, type)
-                ?? throw new ConfigurationException(
-                    variable.FullName,
-                    variable.Value,
-                    $"must be {DescribeType(type)}. Correct or unset the variable."
-                );
-        }
-        catch (ConfigurationException error)
-        {
-            errors.Add(new VariableError(section, error));
             return null;
         }
-    }
 
-    private static string DescribeType(VariableType type) =>
-        type switch
+        var section = schema.Sections.FirstOrDefault(section =>
+            section.VariablePrefix == word + "_" || section.Path.Equals(word, StringComparison.OrdinalIgnoreCase)
+        );
+        if (section is not null && rest is [var key])
         {
-            VariableType.Integer => "an integer",
-            VariableType.Real => "a number",
-            VariableType.Bool => "true or false",
-            VariableType.Map => "a map, such as \"a: 1, b: 2\"",
-            _ => "a list, such as \"a, b\"",
-        };
+            return new(name, section.Path, key.ToLowerInvariant(), value);
+        }
 
-    /// <summary>Converts the value of a variable. Returns null if the value is not of the given type.</summary>
-    /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
-    private static JsonNode? Convert(PrefixedVariable variable, VariableType type) =>
-        type switch
+        // The prefix is left out, because a longer name may have more typos.
+        var candidates = variables
+            .Where(variable => variable.Name[0] == name[0])
+            .ToDictionary(variable => variable.Name[PatroniPrefix.Length..]);
+        return KeySpelling.FindIntendedKey(name[PatroniPrefix.Length..], candidates.Keys) is { } similar
+            ? new(name, candidates[similar].Section, candidates[similar].Key, value)
+            : null;
+    }
+
+    private static void Apply(JsonObject patch, SettingVariable variable, string text)
+    {
+        var setting = variable.Setting;
+
+        // For a service named patroni-etcd, Kubernetes sets PATRONI_ETCD_PORT=tcp://ADDRESS:PORT in every pod.
+        var isServiceLink = variable.Key == "port" && text.Contains("://", StringComparison.Ordinal);
+        if (isServiceLink || (text == "" && !setting.Has(SettingTraits.ClearedByEmptyVariable)))
         {
-            VariableType.Integer => ValueParsers.ParseInteger(variable.Value) is { } integer
-                ? JsonValue.Create(integer)
-                : null,
-            VariableType.Real => ValueParsers.ParseReal(variable.Value) is { } real
-                ? JsonNode.Parse(TextualForm.FormatReal(real))
-                : null,
-            VariableType.Bool => ValueParsers.ParseBool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
-            VariableType.List => ParseList(variable),
-            VariableType.Map => ParseMap(variable),
-            VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => ParseList(variable),
-            _ => JsonValue.Create(variable.Value),
+            return;
+        }
+
+        // The runtime replaces invalid UTF-8 with U+FFFD, so that character indicates a wrong encoding.
+        if (text.Contains('\ufffd', StringComparison.Ordinal))
+        {
+            throw new ConfigurationException(variable.Name, null, "is not UTF-8 text. Set the variable in UTF-8.");
+        }
+
+        var value = Convert(variable, text)
+            ?? throw new ConfigurationException(
+                variable.Name,
+                setting.Describe(text),
+                $"must be {setting.Type.Name}. Correct or unset the variable."
+            );
+        var section = variable
+            .Section.Split('.', StringSplitOptions.RemoveEmptyEntries)
+            .Aggregate((JsonNode)patch, (parent, key) => parent[key] ??= new JsonObject());
+        section[variable.Key] = value;
+    }
+
+    /// <summary>Returns null if the text does not have the form that the setting needs.</summary>
+    /// <exception cref="ConfigurationException">A list or a mapping is malformed YAML.</exception>
+    private static JsonNode? Convert(SettingVariable variable, string text) =>
+        variable.Setting.Type.Kind switch
+        {
+            _ when text == "" => JsonValue.Create(text),
+            SettingKind.Integer => JsonValue.Create(ValueParsers.ParseInteger(text)),
+            SettingKind.Boolean => JsonValue.Create(ValueParsers.ParseBool(text)),
+            // A log format with attributes such as %(message)s is one string.
+            SettingKind.List when !text.Contains("%(", StringComparison.Ordinal) => Yaml11.Parse(
+                text[0] == '-' || text.Contains('[') ? text : $"[{text}]",
+                variable.Name
+            ) as JsonArray,
+            SettingKind.Mapping => Yaml11.Parse(text[0] == '{' ? text : $"{{{text}}}", variable.Name) as JsonObject,
+            _ => JsonValue.Create(text),
         };
-
-    private static JsonArray? ParseList(PrefixedVariable variable)
-    {
-        var isYaml = variable.Value.StartsWith('-') || variable.Value.Contains('[', StringComparison.Ordinal);
-        return Yaml11.Parse(isYaml ? variable.Value : "[" + variable.Value + "]", variable.FullName) as JsonArray;
-    }
-
-    private static JsonObject? ParseMap(PrefixedVariable variable)
-    {
-        var yaml = variable.Value.StartsWith('{') ? variable.Value : "{" + variable.Value + "}";
-        return Yaml11.Parse(yaml, variable.FullName) as JsonObject;
-    }
-
-    private sealed record PrefixedVariable(string FullName, string Name, string Value)
-    {
-        public bool HasHaAgentPrefix => FullName.StartsWith(HaAgentPrefix, StringComparison.Ordinal);
-    }
 }
+
+/// <summary>An environment variable, and the key that it sets in the section with the given dotted path.</summary>
+internal sealed record SettingVariable(string Name, string Section, string Key, Setting Setting);

@@ -6,7 +6,7 @@ namespace HaAgent.Configuration.Local;
 /// Checks the type and the owner of a file, and whether the user that runs this process can access the file. The checks
 /// call libc, because the .NET file API does not expose this information.
 /// </summary>
-internal static class FileAccessChecks
+public static class FileAccessChecks
 {
     public static uint EffectiveUserId => Libc.geteuid();
 

@@ -7,21 +7,6 @@ namespace HaAgent.Configuration.Local;
 internal static class LegacySettings
 {
     /// <summary>
-    /// The top-level keys that are not sections. An empty value under any other top-level key becomes an empty section.
-    /// </summary>
-    private static readonly string[] ScalarKeys =
-    [
-        "name",
-        "scope",
-        "namespace",
-        "thread_pool_size",
-        "thread_stack_size",
-        "ttl",
-        "loop_wait",
-        "retry_timeout",
-    ];
-
-    /// <summary>
     /// Maps each legacy user section, such as <c>postgresql.superuser</c>, to a user in
     /// <c>postgresql.authentication</c>. If two sections map to the same user, the later entry takes precedence.
     /// </summary>
@@ -36,22 +21,11 @@ internal static class LegacySettings
     {
         foreach (var (key, value) in root.ToArray())
         {
-            if (!ScalarKeys.Contains(key) && !PythonTruth.IsTruthy(value))
+            // Every other top-level key is a section.
+            if (MemberSchema.Section.Settings.All(setting => setting.Key != key) && !PythonTruth.IsTruthy(value))
             {
                 root[key] = new JsonObject();
             }
-        }
-
-        if (
-            root["zookeeper"] is JsonObject zookeeper
-            && zookeeper["exhibitor"] is JsonObject exhibitor
-            && !root.ContainsKey("exhibitor")
-        )
-        {
-            zookeeper.Remove("exhibitor");
-            MergePatch.Apply(exhibitor, zookeeper);
-            root["exhibitor"] = exhibitor;
-            root.Remove("zookeeper");
         }
 
         if (root["postgresql"] is JsonObject postgresql)

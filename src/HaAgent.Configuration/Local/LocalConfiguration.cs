@@ -10,31 +10,22 @@ namespace HaAgent.Configuration.Local;
 /// <summary>
 /// The agent's local configuration: the YAML files, overridden by environment variables. An instance is immutable.
 /// </summary>
-public sealed class LocalConfiguration
+public sealed record LocalConfiguration
 {
     private readonly string? _path;
     private readonly IReadOnlyDictionary<string, string> _environment;
 
-    private LocalConfiguration(
-        string? path,
-        IReadOnlyDictionary<string, string> environment,
-        JsonObject root,
-        ImmutableArray<string> recognizedVariables,
-        ImmutableArray<string> warnings
-    )
-    {
-        _path = path;
-        _environment = environment;
-        Root = root;
-        RecognizedVariables = recognizedVariables;
-        Warnings = warnings;
-    }
+    private LocalConfiguration(string? path, IReadOnlyDictionary<string, string> environment) =>
+        (_path, _environment) = (path, environment);
+
+    /// <summary>The settings that the configuration may contain.</summary>
+    public required SettingSchema Schema { get; init; }
 
     /// <summary>The whole configuration. The object is shared and must not be modified.</summary>
-    public JsonObject Root { get; }
+    public required JsonObject Root { get; init; }
 
     /// <summary>Like <see cref="Root"/>, but with the names of password files in place of their contents.</summary>
-    internal JsonObject UnresolvedRoot { get; private init; } = [];
+    public JsonObject UnresolvedRoot { get; private init; } = [];
 
     private bool WasLoadedFromFile { get; init; }
 
@@ -42,29 +33,21 @@ public sealed class LocalConfiguration
     /// The names of the recognized environment variables, which must be removed from the environment of child
     /// processes.
     /// </summary>
-    public ImmutableArray<string> RecognizedVariables { get; }
+    public required ImmutableArray<string> RecognizedVariables { get; init; }
 
     /// <summary>Warnings from loading, to be logged once logging has been configured.</summary>
-    public ImmutableArray<string> Warnings { get; }
+    public required ImmutableArray<string> Warnings { get; init; }
 
     /// <summary>The member name; empty if it is not set.</summary>
-    public NodeName Name => new(GetText("name") ?? "");
+    public NodeName Name => new(GetText(MemberSchema.Name.Path) ?? "");
 
     /// <summary>The cluster name; empty if it is not set.</summary>
-    public string Scope => GetText("scope") ?? "";
+    public string Scope => GetText(MemberSchema.Scope.Path) ?? "";
 
     /// <summary>
-    /// The DCS namespace with a leading slash and no trailing slash, such as <c>/service</c>. The root namespace is an
-    /// empty string.
+    /// The DCS namespace with a leading slash, such as <c>/service</c>. Only the root namespace ends in a slash.
     /// </summary>
-    public string Namespace
-    {
-        get
-        {
-            var trimmed = (GetText("namespace") ?? "service").Trim('/');
-            return trimmed.Length == 0 ? "" : "/" + trimmed;
-        }
-    }
+    public string Namespace => "/" + MemberSchema.Namespace.ReadOrDefault(Root).Trim('/');
 
     /// <summary>
     /// Returns the sections that <see cref="HaSettingsReader"/> merges with the dynamic configuration.
@@ -81,7 +64,7 @@ public sealed class LocalConfiguration
     public string? GetText(string path) => ValueParsers.GetText(GetNode(path));
 
     /// <summary>Returns the value at a dotted path; null if it is missing.</summary>
-    public JsonNode? GetNode(string path) => SettingTree.Find(Root, path);
+    public JsonNode? GetNode(string path) => SettingValues.At(Root, path).Content;
 
     /// <summary>Loads the configuration and reads its password files.</summary>
     /// <param name="path">A file or a directory. If null or nonexistent, only the environment is used.</param>
@@ -89,9 +72,13 @@ public sealed class LocalConfiguration
     /// <exception cref="ConfigurationException">
     /// The configuration is empty or invalid. The message is meant for the operator.
     /// </exception>
-    public static LocalConfiguration Load(string? path, IReadOnlyDictionary<string, string> environment)
+    public static LocalConfiguration Load(
+        string? path,
+        IReadOnlyDictionary<string, string> environment,
+        SettingSchema schema
+    )
     {
-        var overlay = EnvironmentOverlay.Read(environment);
+        var overlay = EnvironmentOverlay.Read(environment, schema);
         var warnings = new List<string>();
         var pathExists = path is not null && ConfigurationFiles.Exists(path);
         if (overlay.GetEffectiveErrors(pathExists) is [var first, ..])
@@ -104,8 +91,8 @@ public sealed class LocalConfiguration
             warnings.Add($"'{path}' does not exist; using only the environment variables.");
         }
 
-        var root = MergeSources(pathExists ? path : null, overlay);
-        SettingTree.RejectNulCharacters(root);
+        var root = MergeSources(pathExists ? path : null, overlay, schema);
+        ConfigurationFiles.RejectNulCharacters(root);
         LegacySettings.Upgrade(root);
         if (root.Count == 0)
         {
@@ -117,15 +104,20 @@ public sealed class LocalConfiguration
             );
         }
 
-        warnings.AddRange(UnknownKeyCheck.Run(root, overlay.Unknown));
+        warnings.AddRange(new UnknownKeyCheck(schema, root).Run(overlay.Unknown));
         if (ValueParsers.GetText(root["name"]) == SyncStandbyNamesSyntax.Placeholder)
         {
             throw new ConfigurationException($"Node 'name' can't be set to '{SyncStandbyNamesSyntax.Placeholder}'");
         }
 
-        var resolved = ResolveSecrets(root, environment, warnings);
-        return new LocalConfiguration(path, environment, resolved, overlay.RecognizedNames, [.. warnings])
+        var resolved = ResolveSecrets(root, environment, schema, warnings);
+        warnings.AddRange(DcsSections.FindWarnings(resolved).Concat(schema.FindWarnings(resolved)));
+        return new LocalConfiguration(path, environment)
         {
+            Schema = schema,
+            Root = resolved,
+            RecognizedVariables = overlay.RecognizedNames,
+            Warnings = [.. warnings],
             UnresolvedRoot = root,
             WasLoadedFromFile = pathExists,
         };
@@ -147,7 +139,7 @@ public sealed class LocalConfiguration
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
         }
 
-        var reloaded = Load(_path, _environment);
+        var reloaded = Load(_path, _environment, Schema);
         var isSame =
             TextualForm.AreDeepEqual(reloaded.Root, Root)
             && TextualForm.AreDeepEqual(reloaded.UnresolvedRoot, UnresolvedRoot);
@@ -157,19 +149,39 @@ public sealed class LocalConfiguration
     /// <summary>Reads the password files again, but not the configuration files, which may be half edited.</summary>
     /// <exception cref="ConfigurationException">A password file is unusable.</exception>
     public LocalConfiguration WithCurrentSecrets() =>
-        new(_path, _environment, ResolveSecrets(UnresolvedRoot, _environment, []), RecognizedVariables, Warnings)
+        this with
         {
-            UnresolvedRoot = UnresolvedRoot,
-            WasLoadedFromFile = WasLoadedFromFile,
+            Root = ResolveSecrets(UnresolvedRoot, _environment, Schema, []),
         };
+
+    /// <summary>Returns the errors that <c>--validate-config</c>, a start and a reload have in common.</summary>
+    public IEnumerable<ConfigurationException> FindErrors() =>
+        Placeholder.GetErrors(Root).Concat(Schema.FindErrors(Root));
+
+    /// <summary>Throws the first of <see cref="FindErrors"/>.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
+    public void RequireValid()
+    {
+        if (FindErrors().FirstOrDefault() is { } error)
+        {
+            throw error;
+        }
+    }
+
+    /// <summary>Omits the settings, so that no password can appear in a log.</summary>
+    public override string ToString() => _path ?? "the environment";
 
     private static JsonObject ResolveSecrets(
         JsonObject root,
         IReadOnlyDictionary<string, string> environment,
+        SettingSchema schema,
         List<string> warnings
     )
     {
-        var secrets = SecretFiles.GetAgentSecretPaths().Concat(SecretFiles.GetWebhookSecretPaths(root));
+        var secrets =
+            from entry in schema.GetEntries(new(root))
+            where entry.Setting.Has(SettingTraits.FromFile)
+            select entry.Path;
         return SecretFiles.Resolve(root, secrets, environment, warnings);
     }
 
@@ -181,11 +193,11 @@ public sealed class LocalConfiguration
     /// the inline YAML (the value of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>) if there is any, and
     /// otherwise the settings from the environment variables.
     /// </summary>
-    internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay)
+    internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay, SettingSchema schema)
     {
         if (existingPath is not null)
         {
-            var root = ConfigurationFiles.Read(existingPath);
+            var root = ConfigurationFiles.Read(existingPath, schema);
             MergePatch.Apply(root, overlay.Patch);
             return root;
         }
@@ -195,8 +207,9 @@ public sealed class LocalConfiguration
             return overlay.Patch;
         }
 
-        var inline = ConfigurationFiles.Parse(text, overlay.InlineName);
+        var inline = ConfigurationFiles.Parse(text, overlay.InlineName, schema);
         ProtectiveSetting.RequireKept(
+            schema,
             overlay.Patch,
             inline,
             $"is set by an environment variable, which is ignored while {overlay.InlineName} is set. Move the setting into the inline YAML."

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -14,7 +13,12 @@ public static class Placeholder
     public const string Text = "#FIXME";
 
     /// <summary>Returns the paths of the settings whose value is <c>#FIXME</c> or <c>#FIXME:PORT</c>.</summary>
-    public static ImmutableArray<string> FindPaths(JsonObject root) => [.. Search(root, "")];
+    public static ImmutableArray<string> FindPaths(JsonObject root) =>
+        [
+            .. from value in new SettingValues(root).GetDescendants()
+            where ValueParsers.GetText(value.Content)?.Split(':')[0] == Text
+            select value.Path,
+        ];
 
     /// <summary>
     /// Returns an error for each remaining placeholder, so that the publicly known text <c>#FIXME</c> is never used as
@@ -27,20 +31,4 @@ public static class Placeholder
                 Text,
                 "is a placeholder from a generated file. Replace it with the real value."
             ));
-
-    private static IEnumerable<string> Search(JsonNode? node, string path) =>
-        node switch
-        {
-            JsonObject map => map.SelectMany(pair =>
-                Search(pair.Value, path.Length == 0 ? pair.Key : $"{path}.{pair.Key}")
-            ),
-            JsonArray list => list.SelectMany(
-                (item, i) => Search(item, path + "." + i.ToString(CultureInfo.InvariantCulture))
-            ),
-            JsonValue value
-                when value.GetValueKind() == JsonValueKind.String
-                    && value.GetValue<string>() is var text
-                    && (text == Text || text.StartsWith(Text + ":", StringComparison.Ordinal)) => [path],
-            _ => [],
-        };
 }

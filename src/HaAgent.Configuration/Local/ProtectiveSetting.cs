@@ -1,20 +1,15 @@
 using System.Text.Json.Nodes;
-using HaAgent.Configuration.Options;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// A setting without which the agent works, but with less protection. A configuration that asks for such a setting in a
-/// way that has no effect is refused. See docs/adr/0033-check-the-local-configuration-once.md.
+/// Finds the settings with a <see cref="SettingProtection"/> that a configuration asks for without effect. See
+/// docs/adr/0033-check-the-local-configuration-once.md.
 /// </summary>
-/// <param name="OtherNames">Keys that state the same intent, separated by spaces.</param>
-/// <param name="Alternative">The path of a setting that makes this one unnecessary.</param>
-internal sealed record ProtectiveSetting(string Section, string Key, string OtherNames = "", string? Alternative = null)
+internal static class ProtectiveSetting
 {
-    private const string TlsNames = "ssl tls https use_ssl use_tls enable_ssl enable_tls ssl_enabled tls_enabled";
-
     private static readonly string[] OffValues =
     [
         "http",
@@ -25,26 +20,24 @@ internal sealed record ProtectiveSetting(string Section, string Key, string Othe
         "prefer",
         "automatic",
     ];
-    private static readonly string[] UserKeys = ["sslmode", "sslrootcert", "sslcrl", "channel_binding", "gssencmode"];
 
-    public string Path => $"{Section}.{Key}";
-
-    /// <summary>Whether the key has no other meaning in any section.</summary>
-    private bool IsUnambiguous =>
-        Key is "allowlist" or "allowlist_include_members" or "verify_client" or CommandPolicy.FromDcsKey;
-
-    /// <summary>Returns the setting that an unknown key asks for and <paramref name="root"/> lacks, or null.</summary>
-    public static ProtectiveSetting? FindIntended(JsonObject root, string section, string key, JsonNode? value) =>
-        GetMissing(root).FirstOrDefault(setting => setting.IsTurnedOnBy(value) && setting.IsMeantBy(section, key));
+    /// <summary>Returns the protections that the configuration does not have.</summary>
+    public static IEnumerable<SettingEntry> GetMissing(SettingSchema schema, JsonObject root) =>
+        from entry in schema.GetEntries(new(root))
+        let protection = entry.Setting.Protection
+        where protection is not null && protection.Applies?.Invoke(entry.Parent) != false
+        where !DcsSections.Supported.Contains(entry.Parent.Path) || entry.Parent.Path == DcsSections.Find(root)?.Name
+        where !GetPaths(entry).SelectMany(Setting.GetSecretKeys).Any(path => IsSet(root, path))
+        select entry;
 
     /// <summary>Throws if only the settings in <paramref name="ignored"/> turn a protection on.</summary>
     /// <exception cref="ConfigurationException">A protection would be lost.</exception>
-    public static void RequireKept(JsonObject ignored, JsonObject effective, string remedy)
+    public static void RequireKept(SettingSchema schema, JsonObject ignored, JsonObject effective, string remedy)
     {
         var lost =
-            from setting in GetMissing(effective)
-            from path in new[] { setting.Path, setting.Alternative }.OfType<string>()
-            where setting.IsTurnedOnBy(SettingTree.Find(ignored, path))
+            from entry in GetMissing(schema, effective)
+            from path in GetPaths(entry)
+            where IsTurnedOnBy(entry.Setting, SettingValues.At(ignored, path).Content)
             select path;
         if (lost.FirstOrDefault() is { } first)
         {
@@ -52,70 +45,36 @@ internal sealed record ProtectiveSetting(string Section, string Key, string Othe
         }
     }
 
-    private static IEnumerable<ProtectiveSetting> GetMissing(JsonObject root)
-    {
-        ProtectiveSetting[] all =
-        [
-            new("restapi", "authentication", "auth basic_auth credentials password passwd pass", "restapi.auth"),
-            new("restapi", "allowlist", "allow whitelist allowed_ips allowed_hosts allowed_networks"),
-            new("restapi", "allowlist_include_members", Alternative: "restapi.allowlist"),
-            new("restapi", "verify_client", "client_auth client_cert_auth verify_client_cert"),
-            new("restapi", "certfile", TlsNames + " protocol scheme cert certificate ssl_cert ssl_cert_file"),
-            new("ctl", "cacert", Alternative: "restapi.cafile"),
-            new("haagent", CommandPolicy.FromDcsKey),
-            new("haagent.web", "read_only"),
-            new("watchdog", "mode"),
-            .. GetDcsSettings(root),
-            .. SecretFiles
-                .GetWebhookSecretPaths(root)
-                .Select(path => new ProtectiveSetting(path[..path.LastIndexOf('.')], "secret")),
-            .. from user in PostgresAuthenticationKeys.UserPaths
-            where SettingTree.Find(root, user) is not null
-            from key in UserKeys
-            select new ProtectiveSetting(user, key),
-        ];
-        return all.Where(setting => !IsSet(root, setting.Path) && !IsSet(root, setting.Alternative));
-    }
-
-    private static IEnumerable<ProtectiveSetting> GetDcsSettings(JsonObject root)
-    {
-        if (DcsSections.Find(root) is not var (name, section))
-        {
-            yield break;
-        }
-
-        yield return new(name, "cacert");
-        var url = ValueParsers.GetText(section["proxy"] ?? section["url"]) ?? "";
-        if (!url.StartsWith("https:", StringComparison.OrdinalIgnoreCase))
-        {
-            yield return new(name, name == DcsSections.Consul ? "scheme" : "protocol", TlsNames);
-        }
-    }
-
-    private static bool IsSet(JsonObject root, string? path) =>
-        path is not null
-        && SecretFiles
-            .GetKeyVariants(path)
-            .Any(variant => SettingTree.Find(root, variant) is { } value && ValueParsers.GetText(value) != "");
-
-    private bool IsTurnedOnBy(JsonNode? value) =>
-        Key == CommandPolicy.FromDcsKey
+    /// <summary>
+    /// Returns whether a value asks for the protection. For a flag that is true by default, false does.
+    /// </summary>
+    public static bool IsTurnedOnBy(Setting setting, JsonNode? value) =>
+        ValueParsers.ParseBool(setting.Default) == true
             ? value is not null && ValueParsers.ParseBool(value) != true
             : PythonTruth.IsTruthy(value)
                 && ValueParsers.ParseBool((value as JsonObject)?["enabled"] ?? value) != false
                 && !OffValues.Contains(ValueParsers.GetText(value), StringComparer.OrdinalIgnoreCase);
 
-    private bool IsMeantBy(string section, string key)
+    /// <summary>Returns whether an unknown key in a section is a misspelled or misplaced form of the setting.</summary>
+    public static bool IsMeantBy(SettingSchema schema, SettingEntry entry, string section, string key)
     {
+        var (home, protection) = (entry.Parent.Path, entry.Setting.Protection!);
+
         // The web page takes its TLS and access rules from restapi.
-        if (IsWithin(section, Section) || (section, Section) is ("haagent.web", "restapi"))
+        if (IsWithin(section, home) || (section, home) is ("haagent.web", "restapi"))
         {
-            string[] names = [Key, .. OtherNames.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
-            return names.Contains(KeySpelling.FindIntendedKey(key, [.. KnownKeys.Find(Section) ?? [], .. names]));
+            string[] names = [entry.Key, .. protection.OtherNames.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+            return names.Contains(KeySpelling.FindIntendedKey(key, [.. schema.GetKeys(home), .. names]));
         }
 
-        return key == Key && (IsUnambiguous || section == Section[..Math.Max(0, Section.LastIndexOf('.'))]);
+        return key == entry.Key && (protection.IsUnambiguous || section == home[..Math.Max(0, home.LastIndexOf('.'))]);
     }
+
+    private static string[] GetPaths(SettingEntry entry) =>
+        entry.Setting.Protection?.Alternative is { } alternative ? [entry.Path, alternative] : [entry.Path];
+
+    private static bool IsSet(JsonObject root, string path) =>
+        SettingValues.At(root, path).Content is { } value && ValueParsers.GetText(value) != "";
 
     private static bool IsWithin(string path, string section) =>
         $"{path}.".StartsWith($"{section}.", StringComparison.Ordinal);

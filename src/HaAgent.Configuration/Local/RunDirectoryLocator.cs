@@ -23,7 +23,7 @@ public static class RunDirectoryLocator
     /// </exception>
     public static string Choose(LocalConfiguration configuration, IReadOnlyDictionary<string, string> environment)
     {
-        if (configuration.GetText("haagent.run_dir") is { Length: > 0 } configured)
+        if (MemberSchema.RunDirectory.Read(configuration.Root) is { } configured)
         {
             return TryEnsureWritable(configured)
                 ? configured

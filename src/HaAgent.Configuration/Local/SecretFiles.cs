@@ -13,8 +13,6 @@ namespace HaAgent.Configuration.Local;
 /// <remarks>See docs/security.md and systemd.exec(5), "Credentials".</remarks>
 public static class SecretFiles
 {
-    private const string FileSuffix = "_file";
-    private const string CredentialSuffix = "_credential";
     private const string CredentialsVariable = "CREDENTIALS_DIRECTORY";
 
     /// <summary>
@@ -29,11 +27,6 @@ public static class SecretFiles
         encoderShouldEmitUTF8Identifier: false,
         throwOnInvalidBytes: true
     );
-
-    /// <summary>
-    /// Returns the three keys that can specify a secret: <c>KEY</c>, <c>KEY_file</c> and <c>KEY_credential</c>.
-    /// </summary>
-    internal static string[] GetKeyVariants(string key) => [key, key + FileSuffix, key + CredentialSuffix];
 
     /// <summary>
     /// Returns a copy of the configuration in which, for each given secret, <c>KEY_file</c> or <c>KEY_credential</c> is
@@ -55,7 +48,7 @@ public static class SecretFiles
         foreach (var setting in settings)
         {
             var dot = setting.LastIndexOf('.');
-            if (SettingTree.Find(resolved, setting[..dot]) is JsonObject section)
+            if (SettingValues.At(resolved, setting[..dot]).Content is JsonObject section)
             {
                 ResolveSecret(section, setting[..dot], setting[(dot + 1)..], environment, warnings);
             }
@@ -63,33 +56,6 @@ public static class SecretFiles
 
         return resolved;
     }
-
-    /// <summary>Returns the dotted paths of all secrets that the agent uses.</summary>
-    internal static IEnumerable<string> GetAgentSecretPaths()
-    {
-        foreach (var user in PostgresAuthenticationKeys.UserPaths)
-        {
-            yield return $"{user}.password";
-            yield return $"{user}.sslpassword";
-        }
-
-        foreach (var section in (string[])["restapi", "ctl"])
-        {
-            yield return $"{section}.authentication.password";
-            yield return $"{section}.keyfile_password";
-        }
-
-        foreach (var section in DcsSections.Supported)
-        {
-            yield return DcsSections.GetSecretPath(section);
-        }
-    }
-
-    /// <summary>Returns the dotted paths of the secrets in the list <c>haagent.webhooks</c>.</summary>
-    internal static IEnumerable<string> GetWebhookSecretPaths(JsonObject root) =>
-        (SettingTree.Find(root, "haagent.webhooks") as JsonArray ?? []).Select(
-            (_, index) => FormattableString.Invariant($"haagent.webhooks.{index}.secret")
-        );
 
     private static void ResolveSecret(
         JsonObject section,
@@ -99,8 +65,9 @@ public static class SecretFiles
         ICollection<string>? warnings
     )
     {
-        var configuredKeys = GetKeyVariants(key)
-            .Where(variant => section[variant] is { } value && ValueParsers.GetText(value) != "")
+        var keys = Setting.GetSecretKeys(key);
+        var (fileKey, credentialKey) = (keys[1], keys[2]);
+        var configuredKeys = keys.Where(variant => section[variant] is { } value && ValueParsers.GetText(value) != "")
             .ToList();
         if (configuredKeys.Count > 1)
         {
@@ -115,12 +82,8 @@ public static class SecretFiles
         {
             var setting = $"{sectionPath}.{reference}";
             var text = ValueParsers.GetText(section[reference])
-                ?? throw new ConfigurationException(
-                    setting,
-                    SettingTree.DescribeType(section[reference]!),
-                    "must be a string."
-                );
-            var path = reference == key + FileSuffix ? text : GetCredentialPath(setting, text, environment);
+                ?? throw new ConfigurationException(setting, value: null, "must be a string.");
+            var path = reference == fileKey ? text : GetCredentialPath(setting, text, environment);
             section[key] = CredentialFiles.Shared.Load<string, string>(
                 new(setting, path),
                 variant: null,
@@ -133,8 +96,8 @@ public static class SecretFiles
             }
         }
 
-        section.Remove(key + FileSuffix);
-        section.Remove(key + CredentialSuffix);
+        section.Remove(fileKey);
+        section.Remove(credentialKey);
     }
 
     private static string GetCredentialPath(

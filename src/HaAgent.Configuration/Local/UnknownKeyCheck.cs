@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -12,24 +13,23 @@ internal sealed record UnknownKey(string Name, string Section, string Key, JsonN
 /// Accepts synonyms, and warns about other unknown keys. Only a key that was meant as a
 /// <see cref="ProtectiveSetting"/> is refused.
 /// </summary>
-internal static class UnknownKeyCheck
+internal sealed class UnknownKeyCheck(SettingSchema schema, JsonObject root)
 {
-    private static readonly string[] MethodKeys = ["command", "keep_data", "no_leader", "no_params"];
-
-    /// <summary>Adds the settings that synonyms stand for to <paramref name="root"/>, and returns warnings.</summary>
+    /// <summary>Adds the settings that synonyms stand for to the configuration, and returns warnings.</summary>
     /// <param name="sections">The top-level sections to check; null for the whole configuration.</param>
     /// <exception cref="ConfigurationException">Ignoring a key would turn a protection off.</exception>
-    public static List<string> Run(JsonObject root, IEnumerable<UnknownKey> variables, string[]? sections = null)
+    public List<string> Run(IEnumerable<UnknownKey> variables, string[]? sections = null)
     {
-        var keys = variables.Concat(Find(root, "")).ToList();
+        var keys = variables.Concat(Find(schema, new(root))).ToList();
 
         // Synonyms come first, because they may supply a protection that another key asks for.
-        var synonyms = keys.ConvertAll(key => AcceptSynonym(root, key));
+        var synonyms = keys.ConvertAll(AcceptSynonym);
+        var unset = ProtectiveSetting.GetMissing(schema, root).Where(entry => IsChecked(entry.Path)).ToList();
         var warnings = new List<string>();
         foreach (var (key, synonym) in keys.Zip(synonyms))
         {
             var name = ConfigurationException.ToPrintable(key.Name);
-            if (FindProtection(root, key.Section, key.Key, key.Value) is { } missing && IsChecked(missing.Section))
+            if (FindProtection(unset, key.Section, key.Key, key.Value) is { } missing)
             {
                 throw new ConfigurationException(
                     name,
@@ -48,42 +48,45 @@ internal static class UnknownKeyCheck
             }
         }
 
-        PostgresAuthenticationKeys.RemoveUnknownKeys(root);
         return warnings;
 
         bool IsChecked(string section) => sections?.Contains(section.Split('.')[0]) != false;
     }
 
-    private static IEnumerable<UnknownKey> Find(JsonNode? node, string path) =>
-        node switch
-        {
-            JsonArray list => list.SelectMany((item, index) => Find(item, $"{path}.{index}")),
-            JsonObject map when KnownKeys.Find(path) is { } known => map.SelectMany(pair =>
-                known.Contains(pair.Key) ? Find(pair.Value, Join(path, pair.Key)) : Describe(path, pair.Key, pair.Value)
-            ),
-            _ => [],
-        };
+    private static IEnumerable<UnknownKey> Find(SettingSchema node, SettingValues values) =>
+        node.HasChildren && node.HasForm(values.Content)
+            ? values.Keys.SelectMany(key =>
+                node.FindChild(key, values[key]) is { } child
+                    ? Find(child, values.GetChild(key))
+                    : Describe(values.Path, key, values[key])
+            )
+            : [];
 
     private static IEnumerable<UnknownKey> Describe(string section, string text, JsonNode? value)
     {
         var key = KeySpelling.StripValue(text);
         value = key == text ? value : text[(key.Length + 1)..];
-        var isMethod =
-            section is "postgresql" or "bootstrap" && value is JsonObject map && MethodKeys.Any(map.ContainsKey);
 
         // A key without a value is not reported, because it may be the rest of a password that contains a comma.
-        return value is null || isMethod ? [] : [new(Join(section, key), section, key, value)];
+        return value is null ? [] : [new(SettingValues.Join(section, key), section, key, value)];
     }
 
-    private static string? AcceptSynonym(JsonObject root, UnknownKey key)
+    private string? AcceptSynonym(UnknownKey key)
     {
-        if (KnownKeys.ResolveSynonym(key.Section, key.Key) is not { } name || root[key.Section] is not JsonObject map)
-        {
-            return null;
-        }
+        var spelling = KeySpelling.Normalize(key.Key);
+        var name = schema
+            .FindChild(key.Section)
+            ?.Children.FirstOrDefault(child => child.Value.Setting.Synonyms.Contains(spelling))
+            .Key;
 
-        var isSet = SecretFiles.GetKeyVariants(name).Any(variant => map[variant] is not null);
-        if (isSet || map.Count == 0)
+        // A variable that Patroni ignores must not select another DCS.
+        var wouldSelectDcs = DcsSections.Supported.Contains(key.Section) && !PythonTruth.IsTruthy(root[key.Section]);
+        if (
+            name is null
+            || wouldSelectDcs
+            || (root[key.Section] ??= new JsonObject()) is not JsonObject map
+            || Setting.GetSecretKeys(name).Any(variant => map[variant] is not null)
+        )
         {
             return null;
         }
@@ -94,22 +97,25 @@ internal static class UnknownKeyCheck
     }
 
     /// <summary>Also follows a dotted key, and looks into a section whose own name is unknown.</summary>
-    private static ProtectiveSetting? FindProtection(JsonObject root, string section, string key, JsonNode? value)
+    private SettingEntry? FindProtection(List<SettingEntry> unset, string section, string key, JsonNode? value)
     {
         var dot = key.LastIndexOf('.');
-        (section, key) = dot < 0 ? (section, key) : (Join(section, key[..dot]), key[(dot + 1)..]);
-        var inner = Join(section, FindSimilarKey(section, key) ?? key);
-        return ProtectiveSetting.FindIntended(root, section, key, value)
+        (section, key) = dot < 0 ? (section, key) : (SettingValues.Join(section, key[..dot]), key[(dot + 1)..]);
+        var inner = SettingValues.Join(section, FindSimilarKey(section, key) ?? key);
+        return unset.Find(entry =>
+            ProtectiveSetting.IsTurnedOnBy(entry.Setting, value)
+            && ProtectiveSetting.IsMeantBy(schema, entry, section, key)
+        )
             ?? (value as JsonObject ?? [])
-                .Select(pair => FindProtection(root, inner, pair.Key, pair.Value))
+                .Select(pair => FindProtection(unset, inner, pair.Key, pair.Value))
                 .FirstOrDefault(setting => setting is not null);
     }
 
-    private static string Suggest(UnknownKey key) =>
-        FindSimilarKey(key.Section, key.Key) is { } similar ? $" Did you mean {Join(key.Section, similar)}?" : "";
+    private string Suggest(UnknownKey key) =>
+        FindSimilarKey(key.Section, key.Key) is { } similar
+            ? $" Did you mean {SettingValues.Join(key.Section, similar)}?"
+            : "";
 
-    private static string? FindSimilarKey(string section, string key) =>
-        KeySpelling.FindIntendedKey(key, KnownKeys.Find(section) ?? []);
-
-    private static string Join(string section, string key) => section.Length == 0 ? key : $"{section}.{key}";
+    private string? FindSimilarKey(string section, string key) =>
+        KeySpelling.FindIntendedKey(key, schema.GetKeys(section));
 }

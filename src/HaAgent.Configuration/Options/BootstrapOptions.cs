@@ -24,23 +24,12 @@ public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
 
     public static BootstrapOptions Read(JsonObject root)
     {
-        if (root["bootstrap"] is not JsonObject section)
-        {
-            return new BootstrapOptions(IsPresent: false, Dcs: []);
-        }
-
-        if (section["dcs"] is not (null or JsonObject))
-        {
-            var error = new ConfigurationException(DcsPath, value: null, "must be a mapping (name: value).");
-            return new BootstrapOptions(IsPresent: true, Dcs: []) { Errors = [error] };
-        }
-
-        var dcs = CheckedConfig.Validate(section["dcs"] as JsonObject ?? []);
+        var dcs = CheckedConfig.Validate(BootstrapSchema.Dcs.ReadOrDefault(root) ?? []);
         var problemsByIsWarning = dcs.Invalid.ToLookup(
             invalid => CanBeOmitted(invalid) && !dcs.Critical.Contains(invalid),
             invalid => invalid.ToException(DcsPath + ".")
         );
-        return new BootstrapOptions(IsPresent: true, dcs.Document)
+        return new BootstrapOptions(root[BootstrapSchema.Section.Path] is JsonObject, dcs.Document)
         {
             Errors = [.. problemsByIsWarning[false]],
             Warnings =

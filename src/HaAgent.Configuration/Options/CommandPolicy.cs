@@ -1,5 +1,8 @@
 using System.Text.Json.Nodes;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Configuration.Options;
 
@@ -16,8 +19,6 @@ public sealed record CommandPolicy
     /// </summary>
     public const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
 
-    internal const string FromDcsKey = "commands_from_dcs";
-
     /// <summary>
     /// Whether a REST API without access control accepts command settings from other hosts
     /// (<c>haagent.allow_unauthenticated_commands</c>).
@@ -27,7 +28,7 @@ public sealed record CommandPolicy
     /// <summary>
     /// Whether the dynamic configuration may contain command settings (<c>haagent.commands_from_dcs</c>).
     /// </summary>
-    public bool AllowsFromDcs { get; private init; } = true;
+    public bool AllowsFromDcs { get; private init; } = CommandPolicySchema.FromDcs.DefaultValue;
 
     private JsonObject? BootstrapDcs { get; init; }
 
@@ -35,16 +36,13 @@ public sealed record CommandPolicy
     /// <exception cref="HaAgent.Model.Settings.ConfigurationException">
     /// One of the two settings is not a boolean.
     /// </exception>
-    public static CommandPolicy Read(JsonObject root)
-    {
-        var section = root["haagent"] as JsonObject ?? [];
-        return new CommandPolicy
+    public static CommandPolicy Read(JsonObject root) =>
+        new()
         {
-            AllowsUnauthenticated = RestAccessReader.ReadBoolean(section, "haagent", AllowUnauthenticatedKey) ?? false,
-            AllowsFromDcs = RestAccessReader.ReadBoolean(section, "haagent", FromDcsKey) ?? true,
-            BootstrapDcs = (root["bootstrap"] as JsonObject)?["dcs"] as JsonObject,
+            AllowsUnauthenticated = CommandPolicySchema.Unauthenticated.Read(root),
+            AllowsFromDcs = CommandPolicySchema.FromDcs.Read(root),
+            BootstrapDcs = BootstrapSchema.Dcs.ReadOrDefault(root),
         };
-    }
 
     /// <summary>
     /// Returns the settings in a dynamic configuration that this node must not apply. The result is empty if
@@ -61,4 +59,31 @@ public sealed record CommandPolicy
             : CommandSettings
                 .FindAll(document)
                 .Where(setting => !setting.IsSourceAddress && !setting.IsIn(BootstrapDcs));
+}
+
+/// <summary>Declares the settings of <see cref="CommandPolicy"/>.</summary>
+public static class CommandPolicySchema
+{
+    public static readonly SettingSection Section = new("haagent")
+    {
+        VariablePrefix = "",
+        Traits = RejectsEmpty | RejectsNull,
+    };
+
+    /// <summary>
+    /// With <c>false</c>, this member ignores the <see href="docs/security.md#settings-that-run-commands">settings that
+    /// run commands</see> in the dynamic configuration, and its API refuses them.
+    /// </summary>
+    public static readonly Setting<bool> FromDcs = Section
+        .Add("commands_from_dcs", Flag, true)
+        .Protects(new(IsUnambiguous: true));
+
+    /// <summary>
+    /// With <c>true</c>, an unprotected API accepts those settings from any address, as Patroni does.
+    /// </summary>
+    public static readonly Setting<bool> Unauthenticated = Section.Add(
+        CommandPolicy.AllowUnauthenticatedKey,
+        Flag,
+        false
+    );
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Configuration.Options;
 
@@ -42,23 +43,20 @@ public sealed record CtlOptions
     /// <summary>Reads all options except <see cref="Authentication"/>.</summary>
     public static CtlOptions ReadTls(JsonObject root, bool insecure)
     {
-        var section = root["ctl"] as JsonObject ?? [];
-        var restapi = root["restapi"] as JsonObject;
-        var (certificate, key) = (GetNonEmptyText(section["certfile"]), GetNonEmptyText(section["keyfile"]));
-        var caFile = GetNonEmptyText(section["cacert"]) ?? GetNonEmptyText(restapi?["cafile"]);
-        var hasOwnApi = GetNonEmptyText(restapi?["listen"]) is not null;
+        var (ownCa, restCa) = (CtlSchema.CaFile.Read(root), RestApiSchema.CaFile.Read(root));
+        var certificate = CtlSchema.Certificate.Read(root);
+        var hasOwnApi = RestApiSchema.Listen.ReadOrDefault(root) is not null;
         return new CtlOptions
         {
-            Insecure = insecure || ValueParsers.ParseBool(section["insecure"]) == true,
-            CaCertificateFile = caFile,
-            CaSetting =
-                GetNonEmptyText(section["cacert"]) is null && caFile is not null ? "restapi.cafile" : "ctl.cacert",
+            Insecure = insecure || CtlSchema.Insecure.Read(root),
+            CaCertificateFile = ownCa ?? restCa,
+            CaSetting = ownCa is null && restCa is not null ? RestApiSchema.CaFile.Path : CtlSchema.CaFile.Path,
             CertificateFile = certificate,
-            KeyFile = key,
-            KeyFilePassword = GetNonEmptyText(section["keyfile_password"]),
+            KeyFile = CtlSchema.Key.Read(root),
+            KeyFilePassword = CtlSchema.KeyPassword.Read(root),
             ExpectsTls =
-                GetNonEmptyText(restapi?["certfile"]) is not null
-                || (!hasOwnApi && (caFile ?? certificate) is not null),
+                RestApiSchema.Certificate.Read(root) is not null
+                || (!hasOwnApi && (ownCa ?? restCa ?? certificate) is not null),
         };
     }
 
@@ -66,8 +64,19 @@ public sealed record CtlOptions
     /// Reads the credentials from <c>ctl</c>, or else from <c>restapi</c>. Returns null if there are none.
     /// </summary>
     /// <exception cref="ConfigurationException">A user name or a password is missing.</exception>
-    public static BasicCredentials? ReadCredentials(JsonObject root) =>
-        ReadCtlCredentials(root["ctl"] as JsonObject ?? []) ?? BasicCredentials.Read(root["restapi"] as JsonObject);
+    public static BasicCredentials? ReadCredentials(JsonObject root)
+    {
+        if ((CtlSchema.Username.Read(root) ?? CtlSchema.Password.Read(root)) is not null)
+        {
+            return BasicCredentials.Read(root, CtlSchema.Username, CtlSchema.Password);
+        }
+
+        var restCredentials = (RestApiSchema.Username.ReadOrDefault(root), RestApiSchema.Password.ReadOrDefault(root))
+            is ({ } username, { } password)
+            ? new BasicCredentials(username, password)
+            : RestApiSchema.Auth.ReadOrDefault(root);
+        return CtlSchema.Auth.Read(root) ?? restCredentials;
+    }
 
     /// <summary>
     /// Returns whether a request with this HTTP method must carry credentials. Read-only methods need none.
@@ -82,29 +91,61 @@ public sealed record CtlOptions
     public bool MaySendCredentialsTo(Uri url) => url.Scheme == Uri.UriSchemeHttps || !ExpectsTls || Insecure;
 
     public override string ToString() => $"CtlOptions {{ Authentication = {Authentication}, Insecure = {Insecure} }}";
+}
 
-    private static BasicCredentials? ReadCtlCredentials(JsonObject section)
-    {
-        var authentication = section["authentication"] as JsonObject;
-        var (username, password) = (authentication?["username"], authentication?["password"]);
-        if (PythonTruth.IsTruthy(username) != PythonTruth.IsTruthy(password))
-        {
-            throw new ConfigurationException(
-                $"ctl.authentication.{(PythonTruth.IsTruthy(username) ? "password" : "username")}",
-                value: null,
-                "is not set. Set both username and password, or remove the section."
-            );
-        }
+/// <summary>Declares the section <c>ctl</c>.</summary>
+public static class CtlSchema
+{
+    /// <summary>
+    /// <c>haagentctl</c> and the agent use these settings for <see href="docs/security.md#to-other-members">requests to
+    /// other members</see>.
+    /// </summary>
+    public static readonly SettingSection Section = new("ctl") { VariablePrefix = "CTL_" };
 
-        var credentials = BasicCredentials.Read(section);
-        if (credentials is null && GetNonEmptyText(section["auth"]) is not null)
-        {
-            throw new ConfigurationException("ctl.auth", value: null, "must be USERNAME:PASSWORD.");
-        }
+    /// <summary>The user that is sent to the members.</summary>
+    /// <value>as in <c>restapi</c></value>
+    public static readonly Setting<string?> Username = Section.Optional(
+        "authentication.username",
+        BasicCredentials.Part
+    );
 
-        return credentials;
-    }
+    /// <summary>The password of that user.</summary>
+    /// <value>as in <c>restapi</c></value>
+    public static readonly Setting<string?> Password = Section.Optional(
+        "authentication.password",
+        BasicCredentials.Part,
+        Secret.Traits
+    );
 
-    private static string? GetNonEmptyText(JsonNode? node) =>
-        ValueParsers.GetText(node) is { Length: > 0 } text ? text : null;
+    /// <summary>The older form of <c>authentication</c>.</summary>
+    public static readonly Setting<BasicCredentials?> Auth = Section.Optional(
+        "auth",
+        BasicCredentials.Pair,
+        CheckedWhenUsed
+    );
+
+    /// <summary>The CA that signs the server certificates of the members.</summary>
+    /// <value>as <c>restapi.cafile</c></value>
+    public static readonly Setting<string?> CaFile = Section
+        .Optional("cacert", FilePath)
+        .WithSynonyms("cacert", "cafile")
+        .Protects(new(Alternative: RestApiSchema.CaFile.Path));
+
+    /// <summary>The client certificate.</summary>
+    public static readonly Setting<string?> Certificate = Section
+        .Optional("certfile", FilePath)
+        .WithSynonyms("cert", "certfile");
+
+    /// <summary>The private key of that certificate.</summary>
+    /// <value>the <c>certfile</c></value>
+    public static readonly Setting<string?> Key = Section
+        .Optional("keyfile", FilePath)
+        .WithSynonyms("key", "keyfile")
+        .WithPrerequisite(Certificate);
+
+    /// <summary>The password of an encrypted private key.</summary>
+    public static readonly Setting<string?> KeyPassword = Section.Optional("keyfile_password", Secret);
+
+    /// <summary>Weakens the verification of the members' certificates, like <c>haagentctl -k</c>.</summary>
+    public static readonly Setting<bool> Insecure = Section.Add("insecure", Flag, false);
 }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Configuration.Options;
 
@@ -15,114 +16,71 @@ public sealed record HaProxyOptions(
     int? AgentCheckPort
 )
 {
-    private const string Section = "haagent.haproxy";
-
     public static HaProxyOptions None { get; } = new([], [], AgentCheckPort: null);
 
     /// <param name="root">The whole configuration.</param>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public static HaProxyOptions Read(JsonObject root)
     {
-        var node = (root["haagent"] as JsonObject)?["haproxy"];
-        if (node is null)
-        {
-            return None;
-        }
-
-        if (node is not JsonObject section)
-        {
-            throw CreateError(Section, node, "must be a section with sockets, backends or agent_check_port.");
-        }
-
+        var backends = HaProxySchema.Check.ParentIn(root);
+        var names = (HaProxySchema.Backends.Read(root) ?? []).Select(pair => pair.Key);
         var options = new HaProxyOptions(
-            ReadSockets(section),
-            ReadBackends(section),
-            ReadAgentCheckPort(root, section)
+            [.. HaProxySchema.Sockets.Read(root) ?? []],
+            [.. names.Select(name => ReadBackend(backends, name))],
+            HaProxySchema.AgentCheckPort.Read(root)
         );
+        ListenPorts.RequireOther(root, HaProxySchema.AgentCheckPort, options.AgentCheckPort);
         return options is { Sockets.IsEmpty: false, Backends.IsEmpty: true }
-            ? throw new ConfigurationException(
-                $"{Section}.backends",
-                value: null,
+            ? throw HaProxySchema.Backends.CreateError(
+                root,
                 "is required with sockets. Map each backend to its health check, as in {write: /primary, read: /replica}."
             )
             : options;
     }
 
-    private static ImmutableArray<HaProxySocket> ReadSockets(JsonObject section)
-    {
-        IEnumerable<JsonNode?> items = section["sockets"] switch
-        {
-            null => [],
-            JsonArray list => list,
-            JsonValue text => ValueParsers.ParseList(text).Select(item => JsonValue.Create(item)),
-            var other => [other],
-        };
-        return [.. items.Select(ParseSocket).Distinct()];
-    }
-
-    private static HaProxySocket ParseSocket(JsonNode? item) =>
-        HaProxySocket.Parse(ValueParsers.GetText(item)) is { Host: not "" } socket
-            ? socket
-            : throw CreateError(
-                $"{Section}.sockets",
-                item,
-                "must be HOST:PORT, [IPV6]:PORT, or an absolute path of at most 97 bytes."
-            );
-
-    private static ImmutableArray<HaProxyBackend> ReadBackends(JsonObject section) =>
-        section["backends"] switch
-        {
-            null => [],
-            JsonObject backends => [.. backends.Select(backend => ParseBackend(backend.Key, backend.Value))],
-            var other => throw CreateError(
-                $"{Section}.backends",
-                other,
-                "must map each backend to its health check, as in {write: /primary, read: /replica}."
-            ),
-        };
-
-    private static HaProxyBackend ParseBackend(string name, JsonNode? check)
-    {
-        if (name.Length == 0 || HaProxyBackend.ToIdentifier(name) != name)
-        {
-            throw new ConfigurationException(
-                $"{Section}.backends",
+    private static HaProxyBackend ReadBackend(SettingValues backends, string name) =>
+        name.Length > 0 && HaProxyBackend.ToIdentifier(name) == name
+            ? new(name, HaProxySchema.Check.Read(backends, name)!)
+            : throw new ConfigurationException(
+                backends.Path,
                 name,
                 "is not the name of a backend. HAProxy allows only letters, digits and the characters - _ . :"
             );
-        }
+}
 
-        return HaProxyCheck.Parse(ValueParsers.GetText(check)) is { } parsed
-            ? new HaProxyBackend(name, parsed)
-            : throw CreateError(
-                $"{Section}.backends.{name}",
-                check,
-                "must be the path of the backend's health check, such as /primary or /replica?lag=16MB."
-            );
-    }
+/// <summary>Declares the section <c>haagent.haproxy</c>.</summary>
+public static class HaProxySchema
+{
+    private static readonly SettingType<HaProxySocket> Socket = Scalar
+        .Named("HOST:PORT, [IPV6]:PORT, or an absolute path of at most 97 bytes")
+        .Select(HaProxySocket.Parse)
+        .Where(socket => socket.Host != "");
 
-    private static int? ReadAgentCheckPort(JsonObject root, JsonObject section)
-    {
-        const string Setting = $"{Section}.agent_check_port";
-        if (section["agent_check_port"] is not { } node)
-        {
-            return null;
-        }
+    public static readonly SettingSection Section = new("haagent.haproxy");
 
-        if (ValueParsers.ParseInteger(node) is not (>= 1 and <= ushort.MaxValue and var port))
-        {
-            throw CreateError(Setting, node, "must be a port from 1 to 65535.");
-        }
+    /// <summary>
+    /// The admin sockets of HAProxy to which the agent <see href="docs/haproxy.md#the-push">pushes changes of
+    /// role</see>: absolute paths or <c>HOST:PORT</c>.
+    /// </summary>
+    public static readonly Setting<HaProxySocket[]?> Sockets = Section.Optional("sockets", ListOf(Socket));
 
-        // The agent check would otherwise take the port before the REST API or PostgreSQL starts.
-        return port == GetListenPort(root["restapi"], 8008) || port == GetListenPort(root["postgresql"], 5432)
-            ? throw CreateError(Setting, node, "is the port of restapi.listen or postgresql.listen. Choose another.")
-            : (int)port;
-    }
+    /// <summary>
+    /// The health check of each backend, as in <c>{write: /primary, read: /replica}</c>. Required with <c>sockets</c>.
+    /// </summary>
+    public static readonly Setting<JsonObject?> Backends = Section.Optional("backends", Mapping, RejectsEmpty);
 
-    private static int? GetListenPort(JsonNode? section, int defaultPort) =>
-        ValueParsers.ParseHostAndPort(ValueParsers.GetText((section as JsonObject)?["listen"]), defaultPort)?.Port;
+    /// <summary>The health check by which one backend selects its servers.</summary>
+    public static readonly Setting<HaProxyCheck?> Check = Section.Optional(
+        "backends.<name>",
+        Scalar
+            .Named("the path of the backend's health check, such as /primary or /replica?lag=16MB")
+            .Select(HaProxyCheck.Parse),
+        RejectsEmpty | RejectsNull
+    );
 
-    private static ConfigurationException CreateError(string setting, JsonNode? value, string remedy) =>
-        new(setting, TextualForm.Format(value), remedy);
+    /// <summary>
+    /// The port for <see href="docs/haproxy.md#the-agent-check">HAProxy's agent check</see>, on the addresses of
+    /// <c>restapi.listen</c>.
+    /// </summary>
+    public static readonly Setting<int?> AgentCheckPort = Section.Optional("agent_check_port", PortNumber);
 }

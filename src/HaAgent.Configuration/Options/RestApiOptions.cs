@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Configuration.Options;
 
@@ -48,12 +51,6 @@ public sealed record RestApiOptions
     public ImmutableArray<KeyValuePair<string, string>> HttpsExtraHeaders { get; init; } = [];
     public ServerTokens ServerTokens { get; init; }
 
-    /// <summary>The listen backlog, from 0 to 4096. A change requires a restart of the agent.</summary>
-    public int RequestQueueSize { get; init; } = 5;
-
-    /// <summary>Patroni's <c>restapi.thread_pool_size</c>, at least 5. HaAgent's REST server ignores it.</summary>
-    public int ThreadPoolSize { get; init; } = 5;
-
     /// <summary>Warnings about invalid values that were ignored or replaced.</summary>
     public ImmutableArray<string> Notices { get; init; } = [];
 
@@ -63,8 +60,8 @@ public sealed record RestApiOptions
     /// </exception>
     public static RestApiOptions Read(JsonObject root)
     {
-        var section = root["restapi"] as JsonObject ?? [];
-        var listen = ValueParsers.GetText(section["listen"]);
+        var listen = RestApiSchema.Listen.Read(root);
+
         // The two error messages about "listen" are Patroni's wording.
         if (string.IsNullOrEmpty(listen))
         {
@@ -81,33 +78,62 @@ public sealed record RestApiOptions
                 listen,
                 $"Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got \"{ConfigurationException.ToPrintable(listen)}\""
             );
-        var credentials = RestAccessReader.ReadCredentials(section);
-        var tls = RestTlsOptions.Read(section);
+        var credentials = RestApiSchema.Authentication.Read(root) is null
+            ? RestApiSchema.Auth.Read(root)
+            : BasicCredentials.Read(root, RestApiSchema.Username, RestApiSchema.Password);
+        var tls = RestTlsOptions.Read(root);
         var hasCredentials = credentials is not null || tls is { VerifyClient: not ClientVerification.None };
-
         var notices = ImmutableArray.CreateBuilder<string>();
-        var headers = ReadHeaders(section, "http_extra_headers", notices);
+        var headers = ReadHeaders(root, RestApiSchema.HttpHeaders, notices);
         return new RestApiOptions
         {
             ListenHost = host,
             ListenPort = port,
-            ConnectAddress = ValueParsers.GetText(section["connect_address"]) is { Length: > 0 } address
-                ? address
-                : listen,
+            ConnectAddress = RestApiSchema.ConnectAddress.Read(root) ?? listen,
             Authentication = credentials,
-            Allowlist = RestAccessReader.ReadAllowlist(section, hasCredentials, notices),
-            AllowlistIncludeMembers =
-                section["allowlist_include_members"] is not null
-                && RestAccessReader.ReadBoolean(section, "restapi", "allowlist_include_members") == true,
+            Allowlist = ReadAllowlist(root, hasCredentials, notices),
+            AllowlistIncludeMembers = RestApiSchema.IncludeMembers.Read(root),
             Commands = CommandPolicy.Read(root),
             HttpExtraHeaders = headers,
-            HttpsExtraHeaders = MergeHeaders(headers, ReadHeaders(section, "https_extra_headers", notices)),
+            HttpsExtraHeaders = MergeHeaders(headers, ReadHeaders(root, RestApiSchema.HttpsHeaders, notices)),
             Tls = tls,
-            ServerTokens = ReadServerTokens(section["server_tokens"], notices),
-            RequestQueueSize = ReadClamped(section["request_queue_size"], defaultValue: 5, min: 0, max: 4096),
-            ThreadPoolSize = ReadClamped(section["thread_pool_size"], defaultValue: 5, min: 5, max: 1024),
+            ServerTokens = RestApiSchema.Tokens.ReadOrDefault(root),
             Notices = notices.ToImmutable(),
         };
+    }
+
+    /// <param name="hasCredentials">
+    /// Whether the API requires a password or a certificate. If not, an empty value is invalid, so that an unset
+    /// variable in a template cannot open the API.
+    /// </param>
+    private static ImmutableArray<string> ReadAllowlist(
+        JsonObject root,
+        bool hasCredentials,
+        ImmutableArray<string>.Builder notices
+    )
+    {
+        var (setting, section) = (RestApiSchema.Allowlist, RestApiSchema.Section.In(root));
+        if (hasCredentials && section.Keys.Contains(setting.Key) && !PythonTruth.IsTruthy(section[setting.Key]))
+        {
+            notices.Add("restapi.allowlist: is empty, and is ignored.");
+            return [];
+        }
+
+        var entries = setting.Read(root) ?? [];
+        var valid = Array.FindAll(entries, entry =>
+            AllowlistEntry.ParseNetwork(entry) is not null || AllowlistEntry.IsHostName(entry)
+        );
+        foreach (var malformed in entries.Except(valid))
+        {
+            var error = new ConfigurationException(
+                setting.Path,
+                malformed,
+                "this entry is not an IP address, a network such as 10.0.0.0/8, or a host name."
+            );
+            notices.Add(valid is [] ? throw error : $"{error.Message} It is skipped.");
+        }
+
+        return [.. valid];
     }
 
     private static ImmutableArray<KeyValuePair<string, string>> MergeHeaders(
@@ -122,13 +148,13 @@ public sealed record RestApiOptions
         ];
 
     private static ImmutableArray<KeyValuePair<string, string>> ReadHeaders(
-        JsonObject section,
-        string setting,
+        JsonObject root,
+        Setting<JsonObject?> setting,
         ImmutableArray<string>.Builder notices
     )
     {
         var headers = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
-        foreach (var (name, value) in section[setting] as JsonObject ?? [])
+        foreach (var (name, value) in setting.Read(root) ?? [])
         {
             var text = TextualForm.Format(value);
             var isValid =
@@ -141,32 +167,161 @@ public sealed record RestApiOptions
             }
             else
             {
-                notices.Add($"restapi.{setting}.{name}: is not a valid HTTP header and is ignored.");
+                notices.Add($"{setting.Path}.{name}: is not a valid HTTP header and is ignored.");
             }
         }
 
         return headers.ToImmutable();
     }
+}
 
-    private static ServerTokens ReadServerTokens(JsonNode? node, ImmutableArray<string>.Builder notices)
+/// <summary>Declares the section <c>restapi</c>.</summary>
+public static class RestApiSchema
+{
+    private static readonly SettingType<string[]> Networks = Create(
+            "a list of addresses, networks or host names. To allow every address, remove the setting",
+            SettingKind.List,
+            node =>
+                IsString(node) || (node is JsonArray list && list.All(IsString))
+                    ? ValueParsers.ParseList(node).ToArray()
+                    : null
+        )
+        .Where(entries => entries.Length > 0) with
     {
-        var text = ValueParsers.GetText(node);
-        switch (text?.ToLowerInvariant())
-        {
-            case null or "" or "original":
-                return ServerTokens.Original;
-            case "minimal":
-                return ServerTokens.Minimal;
-            case "productonly":
-                return ServerTokens.ProductOnly;
-            default:
-                notices.Add(
-                    $"restapi.server_tokens = '{text}': expected Minimal, ProductOnly or Original; Original is used."
-                );
-                return ServerTokens.Original;
-        }
-    }
+        Lint = LintList,
+    };
 
-    private static int ReadClamped(JsonNode? node, int defaultValue, int min, int max) =>
-        (int)Math.Clamp(ValueParsers.ParseInteger(node) ?? defaultValue, min, max);
+    /// <summary>YAML turns an unquoted <c>yes</c> into a boolean.</summary>
+    private static readonly SettingType<string> Credential = BasicCredentials.Part with
+    {
+        Name = "a string. Put the value in quotes",
+        Convert = node => node.GetValueKind() == JsonValueKind.True ? null : BasicCredentials.Part.Convert(node),
+    };
+
+    private static readonly SettingType<ClientVerification> Verification = Choice(
+        ("none false", ClientVerification.None),
+        ("optional", ClientVerification.Optional),
+        ("required", ClientVerification.Required)
+    );
+
+    /// <summary>
+    /// See <see href="docs/rest-api.md">REST API</see> and <see href="docs/security.md#rest-access-control">REST access
+    /// control</see>.
+    /// </summary>
+    public static readonly SettingSection Section = new("restapi") { VariablePrefix = "RESTAPI_", IsRequired = true };
+
+    /// <summary>
+    /// The address of the API. An empty host or <c>*</c> means all interfaces, and a host name means all of its
+    /// addresses.
+    /// </summary>
+    /// <value>required</value>
+    public static readonly Setting<string?> Listen = Section.Optional(
+        "listen",
+        Text.Named("HOST:PORT"),
+        RequiredByValidation
+    );
+
+    /// <summary>
+    /// The address at which the other members and <c>haagentctl</c> reach the API. <c>--validate-config</c> requires
+    /// it.
+    /// </summary>
+    /// <value>as <c>listen</c></value>
+    public static readonly Setting<string?> ConnectAddress = Section.Optional(
+        "connect_address",
+        PublishedAddress(defaultPort: null),
+        RequiredByValidation
+    );
+
+    /// <summary>The credentials for requests that change something. The section needs both keys.</summary>
+    public static readonly Setting<JsonObject?> Authentication = Section
+        .Optional("authentication", Mapping, RejectsEmpty | NoVariable)
+        .Protects(new("auth basic_auth credentials password passwd pass", Alternative: "restapi.auth"));
+
+    /// <summary>The name of the user.</summary>
+    public static readonly Setting<string?> Username = Section.Optional("authentication.username", Credential);
+
+    /// <summary>The password of that user.</summary>
+    public static readonly Setting<string?> Password = Section.Optional(
+        "authentication.password",
+        Credential,
+        Secret.Traits
+    );
+
+    /// <summary>The older form of <c>authentication</c>.</summary>
+    public static readonly Setting<BasicCredentials?> Auth = Section.Optional(
+        "auth",
+        BasicCredentials.Pair,
+        RejectsEmpty
+    );
+
+    /// <summary>The addresses, networks and host names that may send requests that change something.</summary>
+    public static readonly Setting<string[]?> Allowlist = Section
+        .Optional("allowlist", Networks, CheckedWhenUsed | RejectsEmpty | RejectsNull)
+        .Protects(new("allow whitelist allowed_ips allowed_hosts allowed_networks", IsUnambiguous: true));
+
+    /// <summary>Adds the addresses of the cluster's members to the allowlist.</summary>
+    public static readonly Setting<bool> IncludeMembers = Section
+        .Add("allowlist_include_members", Flag, false, RejectsEmpty)
+        .Protects(new(Alternative: Allowlist.Path, IsUnambiguous: true));
+
+    /// <summary>
+    /// The server certificate, followed by its intermediate certificates. It turns on
+    /// <see href="docs/rest-api.md#tls">TLS</see>.
+    /// </summary>
+    public static readonly Setting<string?> Certificate = Section
+        .Optional("certfile", FilePath)
+        .Protects(new($"{SettingProtection.TlsNames} protocol scheme cert certificate ssl_cert ssl_cert_file"));
+
+    /// <summary>The private key of that certificate.</summary>
+    /// <value>the <c>certfile</c></value>
+    public static readonly Setting<string?> Key = Section.Optional("keyfile", FilePath);
+
+    /// <summary>The password of an encrypted private key.</summary>
+    public static readonly Setting<string?> KeyPassword = Section.Optional("keyfile_password", Secret);
+
+    /// <summary>The CA that signs client certificates.</summary>
+    public static readonly Setting<string?> CaFile = Section
+        .Optional("cafile", FilePath)
+        .WithSynonyms("cacert", "cafile");
+
+    /// <summary>
+    /// Whether no request, the requests that change something, or all requests need a client certificate.
+    /// </summary>
+    public static readonly Setting<ClientVerification> VerifyClient = Section
+        .Add("verify_client", Verification, "none", RejectsEmpty)
+        .Protects(new("client_auth client_cert_auth verify_client_cert", IsUnambiguous: true));
+
+    /// <summary>The names of the allowed TLS 1.2 ciphers, separated by colons.</summary>
+    /// <value>the platform's</value>
+    public static readonly Setting<string?> Ciphers = Section.Optional("ciphers", Text).WithPrerequisite(Certificate);
+
+    /// <summary>Headers that are added to full responses.</summary>
+    public static readonly Setting<JsonObject?> HttpHeaders = Section.Optional("http_extra_headers", Mapping);
+
+    /// <summary>The same for TLS only. They override <c>http_extra_headers</c>.</summary>
+    public static readonly Setting<JsonObject?> HttpsHeaders = Section.Optional("https_extra_headers", Mapping);
+
+    /// <summary>How much the <c>Server</c> header reveals. The other two values hide the version.</summary>
+    public static readonly Setting<ServerTokens> Tokens = Section.Add(
+        "server_tokens",
+        Choice(
+            ("original", ServerTokens.Original),
+            ("minimal", ServerTokens.Minimal),
+            ("productonly", ServerTokens.ProductOnly)
+        ),
+        "original",
+        Lenient
+    );
+
+    /// <summary>Only Patroni uses it. The listen backlog is always 4096.</summary>
+    /// <value>ignored</value>
+    public static readonly Setting<int> QueueSize = Section.Optional(
+        "request_queue_size",
+        Integer(0, 4096).WithLintRange(0, 4096),
+        Lenient
+    );
+
+    /// <summary>Only Patroni uses it. The API has <see href="docs/rest-api.md#limits">fixed limits</see>.</summary>
+    /// <value>ignored</value>
+    public static readonly Setting ThreadPoolSize = Section.Optional("thread_pool_size", Integer(5), Lenient);
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Options;
@@ -44,15 +43,15 @@ public sealed record RestTlsOptions(
     /// <exception cref="ConfigurationException">
     /// A value is malformed, or a private key is set without a certificate.
     /// </exception>
-    internal static RestTlsOptions? Read(JsonObject section)
+    internal static RestTlsOptions? Read(JsonObject root)
     {
         var options = new RestTlsOptions(
-            ReadString(section, "certfile"),
-            ReadString(section, "keyfile"),
-            ReadString(section, "keyfile_password"),
-            ReadString(section, "cafile"),
-            ReadString(section, "ciphers"),
-            ReadVerification(section)
+            RestApiSchema.Certificate.Read(root),
+            RestApiSchema.Key.Read(root),
+            RestApiSchema.KeyPassword.Read(root),
+            RestApiSchema.CaFile.Read(root),
+            RestApiSchema.Ciphers.Read(root),
+            RestApiSchema.VerifyClient.Read(root)
         );
         if (options.CertificateFile is not null || options.VerifyClient != ClientVerification.None)
         {
@@ -63,9 +62,8 @@ public sealed record RestTlsOptions(
         // certificates of other members.
         if (options.KeyFile is not null)
         {
-            throw new ConfigurationException(
-                "restapi.certfile",
-                value: null,
+            throw RestApiSchema.Certificate.CreateError(
+                root,
                 "is not set, so the API would use plain HTTP. Set certfile, or remove the other TLS settings."
             );
         }
@@ -75,34 +73,4 @@ public sealed record RestTlsOptions(
 
     /// <summary>Omits the key password, so that it cannot appear in a log.</summary>
     public override string ToString() => $"{CertificateFile}, verify_client {VerifyClient}";
-
-    private static ClientVerification ReadVerification(JsonObject section)
-    {
-        if (section["verify_client"] is not { } node)
-        {
-            return ClientVerification.None;
-        }
-
-        return ValueParsers.GetText(node)?.ToLowerInvariant() switch
-        {
-            "none" or "false" => ClientVerification.None,
-            "optional" => ClientVerification.Optional,
-            "required" => ClientVerification.Required,
-            _ => throw new ConfigurationException(
-                "restapi.verify_client",
-                ValueParsers.GetText(node),
-                "expected none, optional or required."
-            ),
-        };
-    }
-
-    private static string? ReadString(JsonObject section, string key)
-    {
-        if (section[key] is JsonObject or JsonArray)
-        {
-            throw new ConfigurationException($"restapi.{key}", value: null, "expected a string.");
-        }
-
-        return ValueParsers.GetText(section[key]) is { Length: > 0 } text ? text : null;
-    }
 }

@@ -5,7 +5,7 @@ using HaAgent.Configuration.Options;
 namespace HaAgent.Configuration.Tls;
 
 /// <summary>Checks that the TLS files in the <c>restapi</c> and <c>ctl</c> sections are usable.</summary>
-internal static class TlsFilesCheck
+public static class TlsFilesCheck
 {
     /// <summary>Reads all TLS files, and warns about risky TLS settings.</summary>
     /// <param name="notices">Receives warnings about settings that are valid but risky.</param>

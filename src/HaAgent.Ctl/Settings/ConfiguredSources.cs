@@ -16,7 +16,7 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
 {
     public CtlSettings LoadSettings(GlobalOptions options, CtlLog log)
     {
-        var configuration = CtlConfiguration.Load(options.ConfigFile, environment, options.DcsUrl);
+        var configuration = CtlConfiguration.Load(options.ConfigFile, environment, DcsFactory.Sections, options.DcsUrl);
         foreach (var warning in configuration.Warnings)
         {
             log.Warning(warning);

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using HaAgent.Model.Settings;
 using HaAgent.Net;
 
 namespace HaAgent.Dcs.Settings;
@@ -13,13 +14,11 @@ internal sealed class DcsTls
     /// <summary>Loads the PEM files of the section. Without <c>cacert</c>, the system's trust store is used.</summary>
     /// <param name="verifiesServer">As in Patroni, a configured CA is enforced even if this is false.</param>
     /// <exception cref="HaAgent.Model.Settings.ConfigurationException">A file is unreadable or malformed.</exception>
-    public DcsTls(DcsSection settings, bool verifiesServer = true)
+    public DcsTls(SettingValues section, bool verifiesServer = true)
     {
-        var (authorities, certificate, key) = (
-            settings.GetFile("cacert"),
-            settings.GetFile("cert"),
-            settings.GetFile("key")
-        );
+        var authorities = DcsSchema.ReadFile(DcsSchema.CaFile, section);
+        var certificate = DcsSchema.ReadFile(DcsSchema.Certificate, section);
+        var key = DcsSchema.ReadFile(DcsSchema.Key, section);
         if (certificate is null && key is not null)
         {
             throw key.CreateError("has no effect without cert. Set both.");

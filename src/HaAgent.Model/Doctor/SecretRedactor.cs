@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Model.Doctor;
@@ -157,7 +158,7 @@ public sealed partial class SecretRedactor
     private string MaskSetting(ImmutableArray<string> path, string text)
     {
         var key = path[^1];
-        if (path is [.., var section, _] && (section == "recovery_conf" || DynamicSchema.IsParameterSection(section)))
+        if (path is [.., var section, _] && (section == "recovery_conf" || ServerSchema.IsParameterSection(section)))
         {
             return MaskParameter(key, text);
         }

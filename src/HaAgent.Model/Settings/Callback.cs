@@ -27,16 +27,7 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
     /// <summary>
     /// Returns the callback's name, which is both its key in the settings and an argument of the script.
     /// </summary>
-    public static string GetName(CallbackKind kind) =>
-        kind switch
-        {
-            CallbackKind.OnStart => "on_start",
-            CallbackKind.OnStop => "on_stop",
-            CallbackKind.OnRestart => "on_restart",
-            CallbackKind.OnReload => "on_reload",
-            CallbackKind.OnRoleChange => "on_role_change",
-            _ => throw new System.Diagnostics.UnreachableException(),
-        };
+    public static string GetName(CallbackKind kind) => ScriptSchema.GetCallback(kind).Key;
 
     /// <summary>
     /// Returns the arguments that are appended to the configured command: the callback's name, the role and the scope.

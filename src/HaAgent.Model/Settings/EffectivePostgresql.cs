@@ -13,43 +13,18 @@ namespace HaAgent.Model.Settings;
 /// </remarks>
 public static class EffectivePostgresql
 {
+    /// <summary>The parameters that the agent derives from its own settings.</summary>
+    public static readonly FrozenSet<string> DerivedParameters = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "listen_addresses",
+        "port",
+        "cluster_name"
+    );
+
     /// <summary>The parameters that the agent controls. Values in the local configuration are ignored.</summary>
-    public static readonly FrozenSet<string> ControlledParameters = new[]
-    {
-        "listen_addresses",
-        "port",
-        "cluster_name",
-        "wal_level",
-        "hot_standby",
-        "max_connections",
-        "max_wal_senders",
-        "max_replication_slots",
-        "max_prepared_transactions",
-        "max_locks_per_transaction",
-        "max_worker_processes",
-        "track_commit_timestamp",
-        "wal_log_hints",
-        "wal_keep_segments",
-        "wal_keep_size",
-    }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
-
-    private static readonly FrozenSet<string> LocalOnly = new[]
-    {
-        "connect_address",
-        "proxy_address",
-        "listen",
-        "config_dir",
-        "data_dir",
-        "pgpass",
-        "authentication",
-    }.ToFrozenSet();
-
-    private static readonly FrozenSet<string> NeverConfigurable = new[]
-    {
-        "listen_addresses",
-        "port",
-        "cluster_name",
-    }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+    public static readonly FrozenSet<string> ControlledParameters = DerivedParameters
+        .Concat(ControlledParameterSchema.Section.Settings.Select(setting => setting.Key))
+        .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Merges the dynamic and the local <c>postgresql</c> sections.</summary>
     /// <param name="dynamic">The whole dynamic configuration.</param>
@@ -63,7 +38,8 @@ public static class EffectivePostgresql
         var dynamicSection = dynamic?["postgresql"] as JsonObject ?? [];
         foreach (var (name, value) in dynamicSection)
         {
-            if (!LocalOnly.Contains(name) && name != "parameters")
+            // Any mapping can be the section of a replica creation method.
+            if ((value is JsonObject || FindScope(name) is not null) && name != "parameters")
             {
                 merged[name] = value?.DeepClone();
             }
@@ -71,7 +47,7 @@ public static class EffectivePostgresql
 
         foreach (var (name, value) in local ?? [])
         {
-            if (name is not ("use_slots" or "parameters"))
+            if (FindScope(name) != SettingScope.Dynamic && name != "parameters")
             {
                 merged[name] = value?.DeepClone();
             }
@@ -84,12 +60,15 @@ public static class EffectivePostgresql
         return merged;
     }
 
+    private static SettingScope? FindScope(string key) =>
+        ClusterSchema.Dynamic.Find("postgresql", key)?.Setting.Section.Scope;
+
     private static JsonObject MergeParameters(JsonObject? dynamicParameters, JsonObject? localParameters)
     {
         var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
         foreach (var (name, value) in dynamicParameters ?? [])
         {
-            if (!NeverConfigurable.Contains(name))
+            if (!DerivedParameters.Contains(name))
             {
                 merged[name] = value?.DeepClone();
             }

@@ -1,6 +1,3 @@
-using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
-
 namespace HaAgent.Model.Settings;
 
 /// <summary>
@@ -30,14 +27,4 @@ public sealed record FailoverProfile(string Name, Timing? Timing, bool UsesFails
         new Timing(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)),
         UsesFailsafe: true
     );
-
-    /// <summary>Returns the profile with the given name, ignoring case; null if there is none.</summary>
-    internal static FailoverProfile? Find(JsonNode? name) =>
-        Array.Find([Default, Fast], profile =>
-            profile.Name.Equals(ValueParsers.GetText(name), StringComparison.OrdinalIgnoreCase)
-        );
-
-    /// <summary>Reads the profile from a dynamic configuration. A missing or invalid value means the default.</summary>
-    internal static FailoverProfile Read(JsonObject document) =>
-        Find((document["haagent"] as JsonObject)?[Key]) ?? Default;
 }

@@ -9,17 +9,11 @@ namespace HaAgent.Model.Settings;
 /// </remarks>
 public sealed record HaSettings
 {
-    /// <summary>
-    /// The upper limit of the timeout settings, about 11 days. .NET timers throw for intervals above 49 days, and some
-    /// wait methods throw for timeouts above 24 days.
-    /// </summary>
-    internal const int MaxTimeoutSeconds = 999_999;
-
     public static readonly HaSettings Default = new();
 
-    public TimeSpan Ttl { get; init; } = TimeSpan.FromSeconds(30);
-    public TimeSpan LoopWait { get; init; } = TimeSpan.FromSeconds(10);
-    public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan Ttl { get; init; } = TimingSchema.Ttl.DefaultValue;
+    public TimeSpan LoopWait { get; init; } = TimingSchema.LoopWait.DefaultValue;
+    public TimeSpan RetryTimeout { get; init; } = TimingSchema.RetryTimeout.DefaultValue;
 
     /// <summary>
     /// The timing of the <see cref="Profile"/>, or else the values of <c>ttl</c>, <c>loop_wait</c> and
@@ -31,7 +25,7 @@ public sealed record HaSettings
     /// <summary>The configured <c>haagent.failover_profile</c>, whether or not it is in force.</summary>
     public FailoverProfile Profile { get; init; } = FailoverProfile.Default;
 
-    public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
+    public ByteCount MaximumLagOnFailover { get; init; } = new(FailoverSchema.MaximumLag.DefaultValue);
 
     /// <summary>
     /// How long a crashed primary may take to start before this node releases the leader lock. Zero means an immediate
@@ -89,8 +83,8 @@ public sealed record HaSettings
 
     /// <summary>The maximum number of lines in <c>/history</c>; 0 for no limit.</summary>
     public int MaxTimelinesHistory { get; init; }
-    public TimeSpan MemberSlotsTtl { get; init; } = TimeSpan.FromMinutes(30);
-    public bool UseSlots { get; init; } = true;
+    public TimeSpan MemberSlotsTtl { get; init; } = SlotSchema.MemberSlotsTtl.DefaultValue;
+    public bool UseSlots { get; init; } = SlotSchema.UseSlots.DefaultValue;
 
     /// <summary>The slots that the cluster must always have.</summary>
     public ImmutableArray<PermanentSlot> PermanentSlots { get; init; } = [];
@@ -108,12 +102,12 @@ public sealed record HaSettings
     public bool CanCreateReplicaWithoutLeader { get; init; }
 
     /// <summary>How long to wait for the server to start (<c>postgresql.pg_ctl_timeout</c>).</summary>
-    public TimeSpan PgCtlTimeout { get; init; } = TimeSpan.FromSeconds(60);
+    public TimeSpan PgCtlTimeout { get; init; } = ServerSchema.PgCtlTimeout.DefaultValue;
 
     public OperatorCommands Commands { get; init; } = OperatorCommands.None;
 
     /// <summary>How long a callback or <c>before_stop</c> may run (<c>haagent.script_timeout</c>).</summary>
-    public TimeSpan ScriptTimeout { get; init; } = TimeSpan.FromSeconds(60);
+    public TimeSpan ScriptTimeout { get; init; } = ScriptSchema.Timeout.DefaultValue;
 
     /// <summary>The settings that this node cannot honor; normally empty.</summary>
     /// <remarks>

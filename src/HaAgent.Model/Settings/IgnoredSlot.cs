@@ -15,24 +15,20 @@ public sealed record IgnoredSlot(string? Name, string? Type = null, string? Data
 
     /// <summary>Reads the patterns in <c>ignore_slots</c>.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    public static IEnumerable<IgnoredSlot> ReadAll(JsonObject document)
-    {
-        ArgumentNullException.ThrowIfNull(document);
-        if (!PythonTruth.IsTruthy(document["ignore_slots"]))
+    public static IEnumerable<IgnoredSlot> ReadAll(JsonObject document) =>
+        document[SlotSchema.Ignored.Key] switch
         {
-            return [];
-        }
+            JsonArray entries => entries.Select(ReadEntry),
+            var other => PythonTruth.IsTruthy(other) ? [Any] : [],
+        };
 
-        return document["ignore_slots"] is JsonArray entries ? entries.Select(ReadEntry) : [Any];
-    }
-
-    private static IgnoredSlot ReadEntry(JsonNode? entry) =>
+    internal static IgnoredSlot ReadEntry(JsonNode? entry) =>
         entry is JsonObject mapping
             ? new IgnoredSlot(
                 ReadText(mapping, "name"),
-                ReadText(mapping, "type"),
-                ReadText(mapping, "database"),
-                ReadText(mapping, "plugin")
+                ReadText(mapping, SlotSchema.SlotType.Key),
+                ReadText(mapping, SlotSchema.Database.Key),
+                ReadText(mapping, SlotSchema.Plugin.Key)
             )
             : Any;
 

@@ -17,6 +17,9 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     /// <summary>Whether the value is well-formed but too low. Patroni accepts such a value.</summary>
     public bool IsBelowMinimum { get; init; }
 
+    /// <summary>Whether the minimum is used instead of the last good value.</summary>
+    public bool IsRaisedToMinimum { get; init; }
+
     /// <summary>The dotted path in printable form.</summary>
     public string Key => string.Join('.', Path.Select(ToPrintable));
 

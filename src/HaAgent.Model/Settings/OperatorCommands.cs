@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Model.Settings;
 
@@ -9,11 +10,6 @@ namespace HaAgent.Model.Settings;
 /// </summary>
 public sealed record OperatorCommands
 {
-    /// <summary>
-    /// The placeholder that messages show instead of a command, because a command may contain secrets.
-    /// </summary>
-    private const string CommandPlaceholder = "(a command)";
-
     public static readonly OperatorCommands None = new();
 
     private ImmutableDictionary<CallbackKind, ImmutableArray<string>> Callbacks { get; init; } =
@@ -27,139 +23,69 @@ public sealed record OperatorCommands
 
     public ImmutableArray<string> GetCallback(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
 
-    /// <summary>
-    /// Whether the <c>pre_promote</c> command is configured but malformed. If so, every promotion is refused.
-    /// </summary>
-    public bool IsPrePromoteInvalid { get; private init; }
-
-    /// <summary>
-    /// Reads the commands. An error in the local configuration is thrown. An error in the dynamic configuration
-    /// disables only the affected command, because every member must still apply the rest of the document, including
-    /// <c>pause</c>.
-    /// </summary>
+    /// <summary>Reads the commands.</summary>
     /// <param name="postgresql">The effective <c>postgresql</c> section.</param>
-    /// <param name="local">
-    /// The local <c>postgresql</c> section, used to determine whether a command was configured locally.
-    /// </param>
-    /// <param name="notices">Receives a message for each malformed command in the dynamic configuration.</param>
-    /// <exception cref="ConfigurationException">A command in the local configuration is malformed.</exception>
-    public static OperatorCommands Read(JsonObject postgresql, JsonObject? local, ICollection<string> notices)
+    /// <exception cref="ConfigurationException">A command is malformed.</exception>
+    public static OperatorCommands Read(JsonObject postgresql)
     {
-        ArgumentNullException.ThrowIfNull(postgresql);
-        ArgumentNullException.ThrowIfNull(notices);
-        var callbacks = None.Callbacks;
-        var callbackSection = postgresql["callbacks"] as JsonObject;
-        foreach (var kind in Enum.GetValues<CallbackKind>())
+        var section = new SettingValues(postgresql, ScriptSchema.Section.Path);
+        var callbacks =
+            from kind in Enum.GetValues<CallbackKind>()
+            let command = ScriptSchema.GetCallback(kind).Read(section.GetChild(ScriptSchema.Callbacks.Key))
+            where command is not null
+            select KeyValuePair.Create(kind, command.ToImmutableArray());
+        return new()
         {
-            var command = TryReadCommand(
-                callbackSection,
-                Callback.GetName(kind),
-                "postgresql.callbacks.",
-                IsLocal("callbacks"),
-                notices
-            );
-            if (command is { IsEmpty: false } arguments)
-            {
-                callbacks = callbacks.Add(kind, arguments);
-            }
-        }
-
-        var prePromote = TryReadCommand(postgresql, "pre_promote", "postgresql.", IsLocal("pre_promote"), notices);
-        var beforeStop = TryReadCommand(postgresql, "before_stop", "postgresql.", IsLocal("before_stop"), notices);
-        return None with
-        {
-            Callbacks = callbacks,
-            PrePromote = prePromote ?? [],
-            IsPrePromoteInvalid = prePromote is null,
-            BeforeStop = beforeStop ?? [],
+            Callbacks = None.Callbacks.AddRange(callbacks),
+            PrePromote = ImmutableArray.Create(ScriptSchema.PrePromote.Read(section)),
+            BeforeStop = ImmutableArray.Create(ScriptSchema.BeforeStop.Read(section)),
         };
-
-        bool IsLocal(string key) => local?.ContainsKey(key) == true;
     }
+}
 
-    /// <summary>Returns an error message for each command that is malformed or not executable.</summary>
-    /// <param name="path">The path of the section, with a trailing dot.</param>
-    /// <param name="isExecutable">Tests whether a command's first argument names an executable.</param>
-    public static IEnumerable<string> Validate(JsonObject postgresql, string path, Func<string, bool> isExecutable)
-    {
-        var callbacks = postgresql["callbacks"] as JsonObject;
-        return Enum.GetValues<CallbackKind>()
-            .Select(kind => ValidateCommand(callbacks, Callback.GetName(kind), path + "callbacks.", isExecutable))
-            .Append(ValidateCommand(postgresql, "pre_promote", path, isExecutable))
-            .Append(ValidateCommand(postgresql, "before_stop", path, isExecutable))
-            .OfType<string>();
-    }
+/// <summary>Declares the settings of the operator's scripts.</summary>
+public static class ScriptSchema
+{
+    /// <summary>See <see href="docs/scripts.md">Callbacks, hooks and custom methods</see>.</summary>
+    public static readonly SettingSection Section = new("postgresql", SettingScope.Both, "Callbacks and hooks");
 
-    private static string? ValidateCommand(
-        JsonObject? section,
-        string name,
-        string path,
-        Func<string, bool> isExecutable
-    )
-    {
-        try
-        {
-            return ReadCommand(section, name, path) is [var executable, ..] && !isExecutable(executable)
-                ? new ConfigurationException(path + name, executable, "does not exist or is not executable.").Message
-                : null;
-        }
-        catch (ConfigurationException error)
-        {
-            return error.Message;
-        }
-    }
+    /// <summary>The commands that run after an event of the server.</summary>
+    public static readonly Setting Callbacks = Section.Optional("callbacks", Mapping, FalsyIsUnset);
 
-    /// <summary>
-    /// Reads one command. A malformed command from the dynamic configuration adds a notice and yields null; a malformed
-    /// local command throws.
-    /// </summary>
-    private static ImmutableArray<string>? TryReadCommand(
-        JsonObject? section,
-        string name,
-        string path,
-        bool isLocal,
-        ICollection<string> notices
-    )
-    {
-        try
-        {
-            return ReadCommand(section, name, path);
-        }
-        catch (ConfigurationException error) when (!isLocal)
-        {
-            notices.Add($"{error.Message} The command will not run until it is fixed with haagentctl edit-config.");
-            return null;
-        }
-    }
+    /// <summary>Runs when PostgreSQL has started.</summary>
+    public static readonly Setting<string[]?> OnStart = Section.Optional("callbacks.on_start", CommandLine);
 
-    private static ImmutableArray<string> ReadCommand(JsonObject? section, string name, string path)
-    {
-        if (!PythonTruth.IsTruthy(section?[name]))
-        {
-            return [];
-        }
+    /// <summary>Runs when PostgreSQL has stopped.</summary>
+    public static readonly Setting<string[]?> OnStop = Section.Optional("callbacks.on_stop", CommandLine);
 
-        if (ValueParsers.GetText(section?[name]) is not { } text)
-        {
-            throw new ConfigurationException(
-                path + name,
-                CommandPlaceholder,
-                "must be one line of text: an executable and its arguments."
-            );
-        }
+    /// <summary>Runs after a restart that an operator requested.</summary>
+    public static readonly Setting<string[]?> OnRestart = Section.Optional("callbacks.on_restart", CommandLine);
 
-        try
+    /// <summary>Runs when PostgreSQL has reloaded its configuration.</summary>
+    public static readonly Setting<string[]?> OnReload = Section.Optional("callbacks.on_reload", CommandLine);
+
+    /// <summary>Runs when the server has a new role.</summary>
+    public static readonly Setting<string[]?> OnRoleChange = Section.Optional("callbacks.on_role_change", CommandLine);
+
+    /// <summary>Runs before a promotion, and prevents it by a nonzero exit code.</summary>
+    public static readonly Setting<string[]?> PrePromote = Section.Optional("pre_promote", CommandLine, Critical);
+
+    /// <summary>Runs before an orderly shutdown of PostgreSQL.</summary>
+    public static readonly Setting<string[]?> BeforeStop = Section.Optional("before_stop", CommandLine);
+
+    public static readonly SettingSection LocalSection = new("haagent") { VariablePrefix = "" };
+
+    /// <summary>The time after which a callback or <c>before_stop</c> is killed.</summary>
+    public static readonly Setting<TimeSpan> Timeout = LocalSection.Add("script_timeout", Duration(1), 60);
+
+    internal static Setting<string[]?> GetCallback(CallbackKind kind) =>
+        kind switch
         {
-            var arguments = ShellArguments.Split(text);
-            return arguments is ["", ..] ? throw new FormatException("the executable name is empty") : [.. arguments];
-        }
-        catch (FormatException e)
-        {
-            throw new ConfigurationException(
-                path + name,
-                CommandPlaceholder,
-                $"cannot be split into arguments: {e.Message}."
-            );
-        }
-    }
+            CallbackKind.OnStart => OnStart,
+            CallbackKind.OnStop => OnStop,
+            CallbackKind.OnRestart => OnRestart,
+            CallbackKind.OnReload => OnReload,
+            CallbackKind.OnRoleChange => OnRoleChange,
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 }

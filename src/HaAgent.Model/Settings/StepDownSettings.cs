@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 
 namespace HaAgent.Model.Settings;
 
@@ -9,9 +8,6 @@ namespace HaAgent.Model.Settings;
 /// </summary>
 public sealed record StepDownSettings
 {
-    internal const string TimeoutKey = "unwritable_timeout";
-    internal const string MinIntervalKey = "min_failover_interval";
-
     /// <summary>
     /// The lowest timeout. A fault that affects all members must be known on the replicas before the timeout expires.
     /// </summary>
@@ -26,29 +22,21 @@ public sealed record StepDownSettings
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>The shortest time between two voluntary failovers of the cluster.</summary>
-    public TimeSpan MinInterval { get; init; } = TimeSpan.FromMinutes(5);
+    public TimeSpan MinInterval { get; init; } = FailoverSchema.MinInterval.DefaultValue;
 
     /// <summary>Returns the timeout that applies with the given <c>ttl</c>.</summary>
     public TimeSpan GetTimeout(TimeSpan ttl) =>
         TimeSpan.FromSeconds(Math.Max((Timeout ?? ttl).TotalSeconds, MinTimeoutSeconds));
 
-    /// <summary>Returns whether the value is <c>off</c> or another false boolean, but not the number 0.</summary>
-    internal static bool IsOff(JsonNode? value) =>
-        ValueParsers.ParseBool(value) == false && ValueParsers.GetText(value) != "0";
-
     internal static StepDownSettings Read(JsonObject document)
     {
-        var section = document["haagent"] as JsonObject;
+        var timeout = FailoverSchema.UnwritableTimeout.ReadOrDefault(document);
+        var isEnabled = timeout != System.Threading.Timeout.InfiniteTimeSpan;
         return new StepDownSettings
         {
-            IsEnabled = !IsOff(section?[TimeoutKey]),
-            Timeout = ReadSeconds(section?[TimeoutKey]),
-            MinInterval = ReadSeconds(section?[MinIntervalKey]) ?? Default.MinInterval,
+            IsEnabled = isEnabled,
+            Timeout = isEnabled ? timeout : null,
+            MinInterval = FailoverSchema.MinInterval.ReadOrDefault(document),
         };
     }
-
-    private static TimeSpan? ReadSeconds(JsonNode? value) =>
-        ValueParsers.ParseInteger(value, "s") is { } seconds
-            ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, HaSettings.MaxTimeoutSeconds))
-            : null;
 }

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Model.Settings;
 
@@ -48,23 +50,16 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
     /// <summary>
     /// Reads the settings from the dynamic configuration. The mode is always off in a standby cluster.
     /// </summary>
-    public static SyncSettings Read(JsonObject document)
-    {
-        ArgumentNullException.ThrowIfNull(document);
-        return new SyncSettings(
-            StandbyCluster.FindSection(document) is not null
-                ? SyncMode.Off
-                : ReadMode(document["synchronous_mode"]) ?? SyncMode.Off,
-            ValueParsers.ParseBool(document["synchronous_mode_strict"]) ?? false,
-            (int)Math.Clamp(ValueParsers.ParseInteger(document["synchronous_node_count"]) ?? 1, 1, int.MaxValue),
-            ValueParsers.ParseInteger(document["maximum_lag_on_syncnode"]) is > 0 and var bytes
-                ? new ByteCount(bytes)
-                : null
+    public static SyncSettings Read(JsonObject document) =>
+        new(
+            StandbyCluster.FindSection(document) is null ? SyncSchema.Mode.ReadOrDefault(document) : SyncMode.Off,
+            SyncSchema.Strict.ReadOrDefault(document),
+            SyncSchema.NodeCount.ReadOrDefault(document),
+            SyncSchema.MaximumLag.ReadOrDefault(document) is > 0 and var bytes ? new ByteCount(bytes) : null
         )
         {
-            ManagesStandbySlots = ValueParsers.ParseBool(document[ManageSlotsKey]) ?? false,
+            ManagesStandbySlots = SyncSchema.ManageSlots.ReadOrDefault(document),
         };
-    }
 
     /// <summary>Parses a boolean or <c>quorum</c>, ignoring case. Returns null for anything else.</summary>
     public static SyncMode? ReadMode(JsonNode? mode) =>
@@ -76,4 +71,46 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
                 ? SyncMode.Quorum
                 : null,
         };
+}
+
+/// <summary>Declares the settings of synchronous replication.</summary>
+public static class SyncSchema
+{
+    private static readonly SettingType<SyncMode> ModeType = new(
+        Create("a boolean or quorum", SettingKind.Text, SyncSettings.ReadMode)
+    )
+    {
+        Choices = ["off", "on", "quorum"],
+        Lint = node =>
+            SyncSettings.ReadMode(node) is null ? "didn't pass validation: invalid value for synchronous_mode" : null,
+    };
+
+    /// <summary>See <see href="docs/synchronous-replication.md">Synchronous replication</see>.</summary>
+    public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Synchronous replication");
+
+    /// <summary>
+    /// Commits wait for standbys, and only a standby that has all acknowledged commits becomes the leader.
+    /// </summary>
+    public static readonly Setting<SyncMode> Mode = Section.Add("synchronous_mode", ModeType, "off", Critical);
+
+    /// <summary>Commits also wait while no standby is available.</summary>
+    public static readonly Setting<bool> Strict = Section.Add("synchronous_mode_strict", Flag, false, Critical);
+
+    /// <summary>
+    /// Consumers of failover slots
+    /// <see href="docs/replication-slots.md#keep-a-consumer-from-getting-ahead-of-the-standbys">wait for the
+    /// synchronous standbys</see>. Needs PostgreSQL 17, <c>synchronous_mode</c> and <c>use_slots</c>.
+    /// </summary>
+    public static readonly Setting<bool> ManageSlots = Section.Add(SyncSettings.ManageSlotsKey, Flag, false);
+
+    /// <summary>The number of standbys that a commit waits for.</summary>
+    public static readonly Setting<int> NodeCount = Section.Add(
+        "synchronous_node_count",
+        Integer(1, ControlledParameterSchema.MaxBackends).TooLowIf(node => ValueParsers.ParseInteger(node) == 0),
+        1,
+        Critical
+    );
+
+    /// <summary>A standby that lags further is not chosen, or is replaced. -1 and 0 mean no limit.</summary>
+    public static readonly Setting<long> MaximumLag = Section.Add("maximum_lag_on_syncnode", Bytes(-1), -1);
 }

@@ -3,6 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Model.Settings;
 
@@ -51,31 +53,27 @@ public static class TagsReader
     }
 
     /// <summary>Parses the tags, but leaves <see cref="Tags.Json"/> for the caller to set.</summary>
-    private static Tags Parse(JsonObject tags)
+    private static Tags Parse(JsonObject section)
     {
-        var (noFailover, failoverPriority) = ReadFlagAndPriority(tags, "nofailover", "failover_priority");
-        var (noSync, syncPriority) = ReadFlagAndPriority(tags, "nosync", "sync_priority");
+        var tags = new SettingValues(section);
+        var (noFailover, failoverPriority) = Combine(tags, TagSchema.NoFailover, TagSchema.FailoverPriority);
+        var (noSync, syncPriority) = Combine(tags, TagSchema.NoSync, TagSchema.SyncPriority);
         return new Tags
         {
             NoFailover = noFailover,
             FailoverPriority = failoverPriority,
             NoSync = noSync,
             SyncPriority = syncPriority,
-            CloneFrom = ValueParsers.ParseBool(tags["clonefrom"]) ?? false,
-            NoLoadBalance = ValueParsers.ParseBool(tags["noloadbalance"]) ?? false,
-            NoStream = ValueParsers.ParseBool(tags["nostream"]) ?? false,
-            ReplicateFrom = new NodeName(ValueParsers.GetText(tags["replicatefrom"]) ?? ""),
+            CloneFrom = TagSchema.CloneFrom.ReadOrDefault(tags),
+            NoLoadBalance = TagSchema.NoLoadBalance.ReadOrDefault(tags),
+            NoStream = TagSchema.NoStream.ReadOrDefault(tags),
+            ReplicateFrom = new NodeName(TagSchema.ReplicateFrom.ReadOrDefault(tags) ?? ""),
         };
     }
 
     /// <summary>Returns a warning for each boolean tag that contradicts its priority tag.</summary>
-    public static ImmutableArray<string> FindConflicts(JsonObject? tags)
-    {
-        string?[] conflicts = tags is null
-            ? []
-            : [FindConflict(tags, "nofailover", "failover_priority"), FindConflict(tags, "nosync", "sync_priority")];
-        return [.. conflicts.OfType<string>()];
-    }
+    public static ImmutableArray<string> FindConflicts(JsonObject? tags) =>
+        [.. TagSchema.Pairs.Select(pair => FindConflict(tags ?? [], pair.Flag, pair.Priority)).OfType<string>()];
 
     /// <summary>Returns the tags to publish in the member key, in their configured order.</summary>
     public static JsonObject SelectPublished(JsonObject tags)
@@ -103,15 +101,10 @@ public static class TagsReader
     /// Combines a boolean tag such as <c>nofailover</c> with its priority tag. The boolean takes precedence. If the
     /// boolean is not set, a priority of 0 or less has the same effect as true.
     /// </summary>
-    private static (bool Excluded, int Priority) ReadFlagAndPriority(
-        JsonObject tags,
-        string flagName,
-        string priorityName
-    )
+    private static (bool Excluded, int Priority) Combine(SettingValues tags, Setting<bool?> flag, Setting<int> priority)
     {
-        var excluded = ValueParsers.ParseBool(tags[flagName]);
-        var value = (int)Math.Clamp(ValueParsers.ParseInteger(tags[priorityName]) ?? 1, int.MinValue, int.MaxValue);
-        return excluded switch
+        var value = priority.ReadOrDefault(tags);
+        return flag.ReadOrDefault(tags) switch
         {
             true => (true, 0),
             false => (false, value > 0 ? value : 1),
@@ -135,4 +128,69 @@ public static class TagsReader
         return $"Conflicting configuration between {flagName}: {text} and {priorityName}: {value}. "
             + $"Defaulting to {flagName}: {text}";
     }
+}
+
+/// <summary>Declares the section <c>tags</c>.</summary>
+public static class TagSchema
+{
+    private const int MaxJsonLength = 64 * 1024;
+
+    // Patroni members can publish any integer.
+    private static readonly SettingType<int> Priority = Quantity(long.MinValue)
+        .Select(number => (int)Math.Clamp(number, int.MinValue, int.MaxValue))
+        .Named("a whole number")
+        .WithLintRange(0, long.MaxValue);
+
+    /// <summary>
+    /// Tags change how the cluster treats this member. If a boolean tag contradicts its priority, the boolean applies.
+    /// </summary>
+    public static readonly SettingSection Section = new("tags") { FindErrors = CheckSize };
+
+    /// <summary>The member does not take part in elections.</summary>
+    /// <value><c>false</c></value>
+    public static readonly Setting<bool?> NoFailover = Section.Optional("nofailover", Flag.OrNull());
+
+    /// <summary>
+    /// Among candidates with the same WAL position, the highest value wins. 0 means <c>nofailover</c>.
+    /// </summary>
+    public static readonly Setting<int> FailoverPriority = Section.Add("failover_priority", Priority, 1);
+
+    /// <summary>
+    /// The member is never a synchronous standby, so it cannot take over automatically in synchronous mode.
+    /// </summary>
+    /// <value><c>false</c></value>
+    public static readonly Setting<bool?> NoSync = Section.Optional("nosync", Flag.OrNull());
+
+    /// <summary>Members with a higher value are chosen first as synchronous standbys. 0 means <c>nosync</c>.</summary>
+    public static readonly Setting<int> SyncPriority = Section.Add("sync_priority", Priority, 1);
+
+    /// <summary>The member fails the health checks for replicas, so load balancers send it no reads.</summary>
+    public static readonly Setting<bool> NoLoadBalance = Section.Add("noloadbalance", Flag, false);
+
+    /// <summary>New replicas take their base backup from this member instead of from the leader.</summary>
+    public static readonly Setting<bool> CloneFrom = Section.Add("clonefrom", Flag, false);
+
+    /// <summary>The member from which this one streams instead of from the leader (cascading replication).</summary>
+    public static readonly Setting<string?> ReplicateFrom = Section.Optional("replicatefrom", Text, FalsyIsUnset);
+
+    /// <summary>The member does not stream, and gets its WAL only through <c>restore_command</c>.</summary>
+    public static readonly Setting<bool> NoStream = Section.Add("nostream", Flag, false);
+
+    /// <summary>
+    /// Any other tag is only published, and <see href="docs/rest-api.md#health-checks">health checks</see> can select
+    /// members by it.
+    /// </summary>
+    public static readonly Setting Custom = Section.Optional("<name>", Anything);
+
+    /// <summary>The keys of the tags that can contradict each other.</summary>
+    public static readonly (string Flag, string Priority)[] Pairs =
+    [
+        (NoFailover.Key, FailoverPriority.Key),
+        (NoSync.Key, SyncPriority.Key),
+    ];
+
+    private static IEnumerable<ConfigurationException> CheckSize(SettingValues tags) =>
+        tags.Content is JsonObject all && JsonText.Compact(all).Length > MaxJsonLength
+            ? [new(tags.Path, null, "must be smaller than 64 kB, because they are published in the member key.")]
+            : [];
 }

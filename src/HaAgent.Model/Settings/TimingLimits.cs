@@ -3,6 +3,8 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Model.Settings;
 
@@ -33,70 +35,45 @@ public static class TimingLimits
     /// </summary>
     public static readonly Timing Minimums = FromSeconds(5, 1, 1);
 
-    private static readonly string[] SettingNames = ["ttl", "loop_wait", "retry_timeout"];
-    private static readonly long[] Defaults = [30, 10, 10];
-
     /// <summary>Reads and adjusts the timing settings.</summary>
     /// <returns>
     /// The values with Patroni's minimums applied and, if any value is below those, also the values with HaAgent's
-    /// minimums applied. Null if a value is invalid; <see cref="DescribeProblem"/> then returns the error message.
+    /// minimums applied.
     /// </returns>
-    internal static (Timing Patroni, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
+    /// <exception cref="ConfigurationException">A value is not a number of seconds.</exception>
+    internal static (Timing Patroni, Timing? Short) Read(JsonObject document, ImmutableArray<string>.Builder notices)
     {
-        var configured = new long[SettingNames.Length];
-        for (var i = 0; i < SettingNames.Length; i++)
-        {
-            if (!document.TryGetPropertyValue(SettingNames[i], out var node))
-            {
-                configured[i] = Defaults[i];
-            }
-            else if (ParseSeconds(node) is { } seconds)
-            {
-                configured[i] = seconds;
-            }
-            else
-            {
-                return null;
-            }
-        }
-
-        var allowed = ApplyMinimums(configured, Minimums, notices);
-        var patroniTiming = FitIntoTtl(ApplyMinimums(allowed, PatroniMinimums, notices: null), notices);
-        var isShort = !allowed.SequenceEqual(ApplyMinimums(allowed, PatroniMinimums, notices: null));
-        return (patroniTiming, isShort ? FitIntoTtl(allowed, notices) : null);
-    }
-
-    internal static string DescribeProblem(JsonObject document)
-    {
-        var name = SettingNames.First(name =>
-            document.TryGetPropertyValue(name, out var node) && ParseSeconds(node) is null
+        var allowed = new Timing(
+            ReadAtLeast(TimingSchema.Ttl, Minimums.Ttl),
+            ReadAtLeast(TimingSchema.LoopWait, Minimums.LoopWait),
+            ReadAtLeast(TimingSchema.RetryTimeout, Minimums.RetryTimeout)
         );
-        return $"{name} = '{TextualForm.Format(document[name])}': must be a whole number of seconds. "
-            + "This dynamic configuration is ignored, and the previous one stays in effect.";
-    }
+        var patroni = new Timing(
+            Max(allowed.Ttl, PatroniMinimums.Ttl),
+            Max(allowed.LoopWait, PatroniMinimums.LoopWait),
+            Max(allowed.RetryTimeout, PatroniMinimums.RetryTimeout)
+        );
+        return (FitIntoTtl(patroni, notices), allowed == patroni ? null : FitIntoTtl(allowed, notices));
 
-    private static long[] ApplyMinimums(long[] values, Timing minimums, ImmutableArray<string>.Builder? notices)
-    {
-        var smallest = ToSeconds(minimums);
-        for (var i = 0; i < SettingNames.Length; i++)
+        TimeSpan ReadAtLeast(Setting<TimeSpan> setting, TimeSpan minimum)
         {
-            if (values[i] < smallest[i])
+            if (ParseSeconds(document[setting.Key]) is not { } seconds || seconds >= minimum.TotalSeconds)
             {
-                // The wording is Patroni's.
-                notices?.Add(
-                    FormattableString.Invariant(
-                        $"{SettingNames[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."
-                    )
-                );
+                return setting.Read(document);
             }
-        }
 
-        return [.. values.Zip(smallest, Math.Max)];
+            // The wording is Patroni's.
+            notices.Add($"{setting.Key}={seconds} can't be smaller than {minimum.TotalSeconds}, adjusting...");
+            return minimum;
+        }
     }
 
-    private static Timing FitIntoTtl(long[] values, ImmutableArray<string>.Builder notices)
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    private static Timing FitIntoTtl(Timing timing, ImmutableArray<string>.Builder notices)
     {
-        var (ttl, loopWait, retryTimeout) = (values[0], values[1], values[2]);
+        var ttl = (long)timing.Ttl.TotalSeconds;
+        var (loopWait, retryTimeout) = ((long)timing.LoopWait.TotalSeconds, (long)timing.RetryTimeout.TotalSeconds);
         // The first words of the message are Patroni's.
         var violated =
             $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", "
@@ -119,32 +96,72 @@ public static class TimingLimits
     private static Timing FromSeconds(long ttl, long loopWait, long retryTimeout) =>
         new(TimeSpan.FromSeconds(ttl), TimeSpan.FromSeconds(loopWait), TimeSpan.FromSeconds(retryTimeout));
 
-    private static long[] ToSeconds(Timing timing) =>
-        [(long)timing.Ttl.TotalSeconds, (long)timing.LoopWait.TotalSeconds, (long)timing.RetryTimeout.TotalSeconds];
-
     /// <summary>Parses a number or a numeric string. The fraction of a number is truncated, as in Patroni.</summary>
     /// <returns>Null if the value is invalid or exceeds <see cref="MaxSeconds"/>.</returns>
-    internal static int? ParseSeconds(JsonNode? node) =>
-        ParseInteger(node) is <= MaxSeconds and var seconds ? seconds : null;
-
-    private static int? ParseInteger(JsonNode? node)
+    internal static int? ParseSeconds(JsonNode? node)
     {
-        var text = ValueParsers.GetText(node)?.Trim();
-        if (node is null || text is null || node.GetValueKind() is not (JsonValueKind.Number or JsonValueKind.String))
-        {
-            return null;
-        }
-
-        if (int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole))
-        {
-            return whole;
-        }
-
+        var style = node?.GetValueKind() == JsonValueKind.Number ? NumberStyles.Float : NumberStyles.Integer;
         return
-            node.GetValueKind() == JsonValueKind.Number
-            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
-            && Math.Abs(real) < int.MaxValue
-            ? (int)real
+            double.TryParse(ValueParsers.GetText(node), style, CultureInfo.InvariantCulture, out var seconds)
+            && seconds is >= int.MinValue and < MaxSeconds + 1
+            ? (int)seconds
             : null;
+    }
+}
+
+/// <summary>Declares the timing settings.</summary>
+public static class TimingSchema
+{
+    /// <summary>
+    /// <c>loop_wait</c> + 2 × <c>retry_timeout</c> must not exceed <c>ttl</c>. Otherwise each agent
+    /// <see href="docs/safety-argument.md#renewal-interval-and-timing-settings">lowers the first two</see>.
+    /// </summary>
+    public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Timing");
+
+    /// <summary>
+    /// The duration of the leader's lease, and thus the time until a lost host is replaced. A value below 20
+    /// <see href="docs/safety-argument.md#short-ttls">requires HaAgent on all members</see>.
+    /// </summary>
+    public static readonly Setting<TimeSpan> Ttl = Section.Add("ttl", From(TimingLimits.Minimums.Ttl), 30);
+
+    /// <summary>The longest interval between two cycles of the HA loop.</summary>
+    public static readonly Setting<TimeSpan> LoopWait = Section.Add(
+        "loop_wait",
+        From(TimingLimits.Minimums.LoopWait),
+        10
+    );
+
+    /// <summary>
+    /// How long a request to the DCS is retried. The primary survives an etcd outage that is shorter than this. For
+    /// Consul, see <see href="docs/consul.md#timing">Timing</see>.
+    /// </summary>
+    public static readonly Setting<TimeSpan> RetryTimeout = Section.Add(
+        "retry_timeout",
+        From(TimingLimits.Minimums.RetryTimeout),
+        10
+    );
+
+    /// <summary>
+    /// <c>fast</c> <see href="docs/failover.md#fail-over-in-five-seconds">replaces a lost host in about five
+    /// seconds</see>. It overrides the three settings above and <c>failsafe_mode</c>.
+    /// </summary>
+    public static readonly Setting<FailoverProfile> Profile = Section.Add(
+        $"haagent.{FailoverProfile.Key}",
+        Choice(("default", FailoverProfile.Default), ("fast", FailoverProfile.Fast)),
+        "default",
+        Critical
+    );
+
+    private static SettingType<TimeSpan> From(TimeSpan minimum)
+    {
+        var type = Seconds((int)minimum.TotalSeconds, TimingLimits.MaxSeconds) with
+        {
+            Convert = node =>
+                TimingLimits.ParseSeconds(node) is { } seconds && seconds >= minimum.TotalSeconds
+                    ? TimeSpan.FromSeconds(seconds)
+                    : null,
+            Traits = RejectsNull | RaisedToMinimum,
+        };
+        return type.TooLowIf(node => TimingLimits.ParseSeconds(node) is not null);
     }
 }

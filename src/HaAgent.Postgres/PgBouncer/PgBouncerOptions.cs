@@ -3,6 +3,8 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Postgres.PgBouncer;
 
@@ -42,29 +44,38 @@ public sealed record PgBouncerOptions
 
     /// <summary>Reads the section. Returns null if it is missing.</summary>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
-    public static PgBouncerOptions? Read(JsonObject localConfiguration)
+    public static PgBouncerOptions? Read(JsonObject root)
     {
-        ArgumentNullException.ThrowIfNull(localConfiguration);
-        var node = (localConfiguration["haagent"] as JsonObject)?["pgbouncer"];
-        if (node is null)
+        if (PgBouncerSchema.Section.In(root).Content is null)
         {
             return null;
         }
 
-        var section =
-            node as JsonObject
-            ?? throw new ConfigurationException(Section, value: null, "must be a section. See docs/pgbouncer.md.");
+        var databasesFile = PgBouncerSchema.DatabasesFile.Read(root);
         var options = new PgBouncerOptions
         {
-            Address = ReadAddress(section),
-            DatabasesFile = ReadDatabasesFile(section),
-            Databases = ReadDatabases(section),
-            Poolers = ReadPoolers(section),
-            PauseTimeout = ReadPauseTimeout(section),
-            TerminatesOnTimeout = ReadTerminatesOnTimeout(section),
-            User = ReadUser(section),
+            Address = PgBouncerSchema.Address.Read(root)
+                ?? (databasesFile is null ? null : PoolerAddress.Parse("127.0.0.1")),
+            DatabasesFile = databasesFile,
+            Databases = PgBouncerSchema.Databases.Read(root)?.ToImmutableArray(),
+            Poolers = PgBouncerSchema.Poolers.Read(root)?.ToImmutableArray(),
+            PauseTimeout = PgBouncerSchema.PauseTimeout.Read(root),
+            TerminatesOnTimeout = PgBouncerSchema.Terminates.Read(root),
+            User = ReadUser(root),
         };
-        RejectLoopbackPoolers(options, section, localConfiguration);
+
+        // A member on another host would resume its own pooler instead, and leave this one paused.
+        if (
+            options.Poolers?.FirstOrDefault(pooler => pooler.IsLoopback) is { } loopback
+            && PoolerAddress.Parse(PostgresSchema.ConnectAddress.ReadOrDefault(root) ?? "") is { IsLoopback: false }
+        )
+        {
+            throw PgBouncerSchema.Poolers.CreateError(
+                root,
+                $"lists {loopback}, which the other members cannot reach to resume it. Use the address of this host."
+            );
+        }
+
         return options is { Address: null, Poolers: null }
             ? throw new ConfigurationException(
                 Section,
@@ -74,110 +85,81 @@ public sealed record PgBouncerOptions
             : options;
     }
 
-    /// <summary>A member on another host would resume its own pooler instead, and leave this one paused.</summary>
-    private static void RejectLoopbackPoolers(PgBouncerOptions options, JsonObject section, JsonObject root)
+    private static UserCredentials ReadUser(JsonObject root)
     {
-        var connectAddress = ValueParsers.GetText((root["postgresql"] as JsonObject)?["connect_address"]);
-        if (
-            options.Poolers?.FirstOrDefault(pooler => pooler.IsLoopback) is { } loopback
-            && PoolerAddress.Parse(connectAddress ?? "") is { IsLoopback: false }
-        )
-        {
-            throw CreateError(
-                section,
-                "poolers",
-                $"lists {loopback}, which the other members cannot reach to resume it. Use the address of this host."
-            );
-        }
+        var user = PgBouncerSchema.User.Read(root)?.DeepClone() ?? new JsonObject();
+        user[UserSchema.Username.Key] ??= BuiltInUser;
+        return UserCredentials.Read(user, PgBouncerSchema.User.Path);
     }
+}
 
-    private static PoolerAddress? ReadAddress(JsonObject section)
-    {
-        if (section["address"] is null)
+/// <summary>Declares the section <c>haagent.pgbouncer</c>.</summary>
+public static class PgBouncerSchema
+{
+    public static readonly SettingSection Section = new(PgBouncerOptions.Section) { Traits = RejectsEmpty };
+
+    /// <summary>The <see href="docs/pgbouncer.md">PgBouncer</see> on this host, or its Unix socket.</summary>
+    /// <value>127.0.0.1:6432 with <c>databases_file</c> set</value>
+    public static readonly Setting<PoolerAddress?> Address = Section.Optional(
+        "address",
+        Scalar
+            .Named("HOST:PORT, or the path of a Unix socket, such as /run/postgresql/.s.PGSQL.6432")
+            .Select(text => text.StartsWith('/') ? PoolerAddress.ParseSocket(text) : ParseNetworkAddress(text))
+    );
+
+    /// <summary>The file whose entries are pointed to the leader.</summary>
+    public static readonly Setting<string?> DatabasesFile = Section.Optional("databases_file", AbsolutePath);
+
+    /// <summary>The names of the entries that follow the leader.</summary>
+    /// <value>all entries</value>
+    public static readonly Setting<IReadOnlyList<string>?> Databases = Section.Optional(
+        "databases",
+        TextList.Where(names => names.Count > 0, "must list at least one name. Remove it to select all entries")
+    );
+
+    /// <summary>The poolers that are paused for a switchover or a restart of the primary.</summary>
+    /// <value>the members' hosts with <c>databases_file</c> set</value>
+    public static readonly Setting<PoolerAddress[]?> Poolers = Section.Optional(
+        "poolers",
+        ListOf(Scalar.Named("a HOST:PORT that every agent can reach").Select(ParseNetworkAddress))
+    );
+
+    /// <summary>How long the pause waits for open transactions.</summary>
+    public static readonly Setting<TimeSpan> PauseTimeout = Section.Add(
+        "pause_timeout",
+        Scalar
+            .Named("a time from 10ms to 1h, such as 3s")
+            .Select(text => ValueParsers.ParseReal(text, "s") ?? 0)
+            .Where(seconds => seconds is >= 0.01 and <= 3600)
+            .Select(TimeSpan.FromSeconds),
+        "3s"
+    );
+
+    /// <summary>Whether such transactions cancel the operation or are terminated.</summary>
+    public static readonly Setting<bool> Terminates = Section.Add(
+        "on_pause_timeout",
+        Choice(("abort", false), ("terminate", true)),
+        "abort"
+    );
+
+    /// <summary>
+    /// The login for the admin consoles: <c>username</c>, <c>password</c> and the other keys of a user in
+    /// <see href="docs/settings.md#postgresqlauthentication"><c>postgresql.authentication</c></see>.
+    /// </summary>
+    /// <value>the user <c>pgbouncer</c></value>
+    public static readonly Setting<JsonObject?> User = Section.Optional("authentication", Mapping);
+
+    public static readonly SettingSection[] Sections =
+    [
+        Section,
+        UserSchema.Rewind with
         {
-            return section["databases_file"] is null ? null : PoolerAddress.Parse("127.0.0.1");
-        }
-
-        var text = ValueParsers.GetText(section["address"]) ?? "";
-        return (text.StartsWith('/') ? PoolerAddress.ParseSocket(text) : ParseNetworkAddress(text))
-            ?? throw CreateError(
-                section,
-                "address",
-                "must be HOST:PORT, or the path of a Unix socket such as /run/postgresql/.s.PGSQL.6432."
-            );
-    }
+            Path = User.Path,
+            VariablePrefix = null,
+        },
+    ];
 
     // A number alone was meant as a port, but would be resolved as an IPv4 address.
     private static PoolerAddress? ParseNetworkAddress(string text) =>
         text.All(char.IsAsciiDigit) ? null : PoolerAddress.Parse(text);
-
-    private static string? ReadDatabasesFile(JsonObject section)
-    {
-        if (section["databases_file"] is null)
-        {
-            return null;
-        }
-
-        return ValueParsers.GetText(section["databases_file"]) is ['/', ..] path && PrintableText.IsPrintable(path)
-            ? path
-            : throw CreateError(section, "databases_file", "must be an absolute path.");
-    }
-
-    private static ImmutableArray<string>? ReadDatabases(JsonObject section)
-    {
-        if (section["databases"] is null)
-        {
-            return null;
-        }
-
-        return ReadList(section["databases"]) is [_, ..] names
-            ? names
-            : throw CreateError(section, "databases", "must list at least one name. Remove it to select all entries.");
-    }
-
-    private static ImmutableArray<PoolerAddress>? ReadPoolers(JsonObject section)
-    {
-        if (section["poolers"] is null)
-        {
-            return null;
-        }
-
-        var addresses = ReadList(section["poolers"])?.Select(ParseNetworkAddress).ToList();
-        return addresses is null || addresses.Contains(null)
-            ? throw CreateError(section, "poolers", "must be a list of HOST:PORT addresses that every agent can reach.")
-            : [.. addresses.OfType<PoolerAddress>().Distinct()];
-    }
-
-    /// <summary>Reads a list of scalars or a comma-separated string. Returns null for anything else.</summary>
-    private static ImmutableArray<string>? ReadList(JsonNode? node) =>
-        node is JsonValue || (node is JsonArray items && items.All(item => item is JsonValue))
-            ? [.. ValueParsers.ParseList(node)]
-            : null;
-
-    private static TimeSpan ReadPauseTimeout(JsonObject section) =>
-        ValueParsers.ParseReal(section["pause_timeout"] ?? "3s", "s") is >= 0.01 and <= 3600 and var seconds
-            ? TimeSpan.FromSeconds(seconds)
-            : throw CreateError(section, "pause_timeout", "must be a time from 10ms to 1h, for example 3s.");
-
-    private static bool ReadTerminatesOnTimeout(JsonObject section) =>
-        ValueParsers.GetText(section["on_pause_timeout"] ?? "abort") switch
-        {
-            "abort" => false,
-            "terminate" => true,
-            _ => throw CreateError(section, "on_pause_timeout", "must be abort or terminate."),
-        };
-
-    private static UserCredentials ReadUser(JsonObject section)
-    {
-        var authentication = section["authentication"]?.DeepClone() ?? new JsonObject();
-        if (authentication is JsonObject map)
-        {
-            map["username"] ??= BuiltInUser;
-        }
-
-        return UserCredentials.Read(authentication, $"{Section}.authentication");
-    }
-
-    private static ConfigurationException CreateError(JsonObject section, string key, string remedy) =>
-        new($"{Section}.{key}", TextualForm.Format(section[key]), remedy);
 }

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.FileSystem;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Postgres.Settings;
 
@@ -15,105 +16,65 @@ namespace HaAgent.Postgres.Settings;
 /// <param name="IsRequired"><c>required</c>: whether a failure to save postpones the rewind or removal.</param>
 internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)
 {
-    public const string Section = "haagent.diverged_wal";
-
-    private const long DefaultSegmentSize = 16 << 20;
-
-    public static DivergedWalOptions Default { get; } = new(null, 1L << 30, TimeSpan.FromDays(14), IsRequired: false);
+    public static DivergedWalOptions Default { get; } = Read([], dataDirectory: "");
 
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
-    public static DivergedWalOptions Read(JsonObject localConfiguration, string dataDirectory)
+    public static DivergedWalOptions Read(JsonObject root, string dataDirectory)
     {
-        var node = (localConfiguration["haagent"] as JsonObject)?["diverged_wal"];
-        if (node is null)
+        var options = new DivergedWalOptions(
+            DivergedWalSchema.Directory.Read(root),
+            DivergedWalSchema.MaxSize.Read(root),
+            DivergedWalSchema.MaxAge.Read(root),
+            DivergedWalSchema.IsRequired.Read(root)
+        );
+        if (options.Directory is { } directory && UnixFileSystem.IsWithin(directory, dataDirectory))
         {
-            return Default;
-        }
-
-        if (node is not JsonObject section)
-        {
-            throw new ConfigurationException(
-                Section,
-                TextualForm.Format(node),
-                "must be a section with dir, max_size, max_age or required."
+            throw DivergedWalSchema.Directory.CreateError(
+                root,
+                "is inside postgresql.data_dir, where a rewind deletes it. Move it out."
             );
         }
 
-        var options = new DivergedWalOptions(
-            ReadDirectory(section, dataDirectory),
-            ReadMaxSize(section),
-            ReadMaxAge(section),
-            ReadRequired(section)
-        );
         return options is { IsRequired: true, MaxSize: 0 }
-            ? throw CreateError(
-                section,
-                "required",
+            ? throw DivergedWalSchema.IsRequired.CreateError(
+                root,
                 "contradicts max_size: 0, which disables saving. Remove either one."
             )
             : options;
     }
+}
 
-    private static string? ReadDirectory(JsonObject section, string dataDirectory)
-    {
-        if (section["dir"] is null)
-        {
-            return null;
-        }
+/// <summary>Declares the section <c>haagent.diverged_wal</c>.</summary>
+internal static class DivergedWalSchema
+{
+    private const long DefaultSegmentSize = 16 << 20;
 
-        if (ValueParsers.GetText(section["dir"]) is not ['/', ..] text || text.Any(char.IsControl))
-        {
-            throw CreateError(section, "dir", "must be an absolute path.");
-        }
+    public static readonly SettingSection Section = new("haagent.diverged_wal") { Traits = RejectsEmpty };
 
-        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
-        return UnixFileSystem.IsWithin(path, dataDirectory)
-            ? throw CreateError(
-                section,
-                "dir",
-                "is inside postgresql.data_dir, where a rewind deletes it. Move it out."
-            )
-            : path;
-    }
+    /// <summary>
+    /// Where <see href="docs/failover.md#find-the-commits-that-a-failover-lost">diverged WAL is saved</see>, and
+    /// <see href="docs/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived WAL</see>. Each member uses
+    /// the subdirectory <c>SCOPE-NAME-PORT</c>.
+    /// </summary>
+    /// <value>next to <c>data_dir</c></value>
+    public static readonly Setting<string?> Directory = Section.Optional(
+        "dir",
+        AbsolutePath.Select(text => Path.TrimEndingDirectorySeparator(Path.GetFullPath(text))),
+        CreatedDirectory
+    );
 
-    private static long ReadMaxSize(JsonObject section)
-    {
-        if (section["max_size"] is null)
-        {
-            return Default.MaxSize;
-        }
+    /// <summary>The limit for all saves of the member. The oldest are deleted first. 0 disables saving.</summary>
+    public static readonly Setting<long> MaxSize = Section.Add(
+        "max_size",
+        Quantity(0, unit: "B")
+            .Named("at least 16MB (units: MB, GB, TB), or 0 to save nothing")
+            .Where(bytes => bytes is 0 or >= DefaultSegmentSize),
+        "1GB"
+    );
 
-        return ValueParsers.ParseInteger(section["max_size"], "B") is (0 or >= DefaultSegmentSize) and var bytes
-            ? bytes
-            : throw CreateError(
-                section,
-                "max_size",
-                "must be at least 16MB (units: MB, GB, TB), or 0 to save nothing."
-            );
-    }
+    /// <summary>Older saves are deleted. Move a save elsewhere to keep it.</summary>
+    public static readonly Setting<TimeSpan> MaxAge = Section.Add("max_age", Duration(60, int.MaxValue), "14d");
 
-    private static TimeSpan ReadMaxAge(JsonObject section)
-    {
-        if (section["max_age"] is null)
-        {
-            return Default.MaxAge;
-        }
-
-        return ValueParsers.ParseInteger(section["max_age"], "s") is >= 60 and <= int.MaxValue and var seconds
-            ? TimeSpan.FromSeconds(seconds)
-            : throw CreateError(
-                section,
-                "max_age",
-                "must be from 1min to 24855d (units: s, min, h, d), for example 14d."
-            );
-    }
-
-    private static bool ReadRequired(JsonObject section) =>
-        section["required"] is not null
-        && (
-            ValueParsers.ParseBool(section["required"]) ?? throw CreateError(section, "required", "must be on or off.")
-        );
-
-    private static ConfigurationException CreateError(JsonObject section, string key, string remedy) =>
-        new($"{Section}.{key}", TextualForm.Format(section[key]), remedy);
+    /// <summary>Postpones the rewind or removal until the save succeeds.</summary>
+    public static readonly Setting<bool> IsRequired = Section.Add("required", Flag, false);
 }

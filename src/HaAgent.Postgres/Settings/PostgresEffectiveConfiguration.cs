@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
@@ -71,7 +70,7 @@ public sealed class PostgresEffectiveConfiguration
                     pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }
                 )
             );
-        StandbyApplyDelay = standby.GetValueOrDefault("recovery_min_apply_delay") is { Length: > 0 } delay
+        StandbyApplyDelay = standby.GetValueOrDefault(StandbySchema.ApplyDelay.Key) is { Length: > 0 } delay
             ? delay
             : null;
         Controlled = parameters
@@ -92,7 +91,7 @@ public sealed class PostgresEffectiveConfiguration
         BaseBackupArguments =
         [
             .. OptionList.Read(
-                merged["basebackup"],
+                merged[ReplicaSchema.BaseBackupOptions.Key],
                 ValidateBaseBackupOption,
                 WarnAboutOption("postgresql.basebackup")
             ),
@@ -100,7 +99,7 @@ public sealed class PostgresEffectiveConfiguration
         RewindArguments =
         [
             .. OptionList.Read(
-                merged["rewind"],
+                merged[ReplicaSchema.RewindOptions.Key],
                 (name, _) => ReservedRewindOptions.Contains(name) ? "is set by the agent itself" : null,
                 WarnAboutOption("postgresql.rewind")
             ),
@@ -160,16 +159,16 @@ public sealed class PostgresEffectiveConfiguration
 
     public ImmutableArray<string> RewindArguments { get; }
 
-    public string BinDirectory => ReadText("bin_dir") ?? "";
+    public string BinDirectory => Read(ServerSchema.BinDirectory) ?? "";
 
-    public string Database => ReadText("database") ?? "postgres";
+    public string Database => Read(ServerSchema.Database);
 
-    public string ConfigBaseName => ReadText("config_base_name") ?? "postgresql";
+    public string ConfigBaseName => Read(ServerSchema.ConfigBaseName);
 
     /// <summary>
     /// The file that the generated <c>postgresql.conf</c> includes instead of <c>postgresql.base.conf</c>, or null.
     /// </summary>
-    public string? CustomConf => ReadText("custom_conf");
+    public string? CustomConf => Read(ServerSchema.CustomConf);
 
     /// <summary>The superuser, with the connection options that apply to all users.</summary>
     internal UserCredentials Superuser => AddSharedOptions(Local.Superuser);
@@ -180,17 +179,15 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>The rewind user, with the connection options that apply to all users.</summary>
     internal UserCredentials RewindUser => AddSharedOptions(Local.Rewind);
 
-    public bool UseUnixSocket => ReadFlag("use_unix_socket");
+    public bool UseUnixSocket => Read(ServerSchema.UseUnixSocket);
 
     /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
-    public bool UseSlots => ValueParsers.ParseBool(_merged["use_slots"]) ?? true;
+    public bool UseSlots => Read(SlotSchema.UseSlots);
 
-    public bool UsePgRewind => ReadFlag("use_pg_rewind");
+    public bool UsePgRewind => Read(ReplicaSchema.UsePgRewind);
 
     public TimeSpan PgCtlTimeout =>
-        ValueParsers.ParseInteger(_merged["pg_ctl_timeout"], "s") is { } seconds and > 0 and < 1_000_000
-            ? TimeSpan.FromSeconds(seconds)
-            : TimeSpan.FromSeconds(60);
+        Read(ServerSchema.PgCtlTimeout) is { Ticks: > 0 } timeout ? timeout : ServerSchema.PgCtlTimeout.DefaultValue;
 
     /// <summary>The <c>conn_url</c> that is published in the member key.</summary>
     public string ConnUrl => BuildUrl(Local.ConnectAddress);
@@ -243,10 +240,10 @@ public sealed class PostgresEffectiveConfiguration
 
     /// <summary>Returns all lines of <c>pg_hba.conf</c>, or null if the agent does not manage the file.</summary>
     public List<string>? GetHbaLines(bool isPrimary, bool isStandbyLeader = false) =>
-        ReadLines("pg_hba", GetRoleSuffix(isPrimary, isStandbyLeader));
+        ReadLines(ServerSchema.Hba, GetRoleSuffix(isPrimary, isStandbyLeader));
 
     public List<string>? GetIdentLines(bool isPrimary, bool isStandbyLeader = false) =>
-        ReadLines("pg_ident", GetRoleSuffix(isPrimary, isStandbyLeader));
+        ReadLines(ServerSchema.Ident, GetRoleSuffix(isPrimary, isStandbyLeader));
 
     /// <summary>
     /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
@@ -254,9 +251,7 @@ public sealed class PostgresEffectiveConfiguration
     /// </summary>
     public string GetToolPath(string name)
     {
-        var file = ValueParsers.GetText((_merged["bin_name"] as JsonObject)?[name]) is { Length: > 0 } renamed
-            ? renamed
-            : name;
+        var file = ServerSchema.BinName.ReadOrDefault(new(_merged[ServerSchema.BinNames.Key]), name) ?? name;
         if (BinDirectory.Length > 0)
         {
             return Path.Combine(BinDirectory, file);
@@ -329,7 +324,7 @@ public sealed class PostgresEffectiveConfiguration
             {
                 if (
                     !given.ContainsKey("wal_keep_size")
-                    && ControlledParameters.ConvertWalKeepSegments(value) is { } size
+                    && ControlledParameterSchema.WalKeepSegments.Type.Parse(value) is string size
                 )
                 {
                     parameters["wal_keep_size"] = size;
@@ -408,13 +403,14 @@ public sealed class PostgresEffectiveConfiguration
         return isStandbyLeader ? "standby_leader" : "replica";
     }
 
-    private List<string>? ReadLines(string key, string role) =>
-        ConfigLines.Read(_merged[$"{key}_{role}"]) ?? ConfigLines.Read(_merged[key]);
+    private List<string>? ReadLines(Setting<List<string>?> setting, string role) =>
+        Array.Find([Read(setting, $"{setting.Key}_{role}"), Read(setting)], lines => lines is [_, ..]);
 
     private UserCredentials AddSharedOptions(UserCredentials user) =>
-        user.WithDefault("krbsrvname", ReadText("krbsrvname") ?? Environment.GetEnvironmentVariable("PGKRBSRVNAME"));
+        user.WithDefault(
+            "krbsrvname",
+            Read(ServerSchema.KerberosService) ?? Environment.GetEnvironmentVariable("PGKRBSRVNAME")
+        );
 
-    private string? ReadText(string key) => ValueParsers.GetText(_merged[key]) is { Length: > 0 } text ? text : null;
-
-    private bool ReadFlag(string key) => ValueParsers.ParseBool(_merged[key]) ?? false;
+    private T Read<T>(Setting<T> setting, string? key = null) => setting.ReadOrDefault(new(_merged), key);
 }

@@ -3,6 +3,8 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.FileSystem;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Postgres.Settings;
 
@@ -10,7 +12,7 @@ namespace HaAgent.Postgres.Settings;
 /// The validated, immutable settings for the local server. Most come from the <c>postgresql</c> and <c>bootstrap</c>
 /// sections of the local configuration.
 /// </summary>
-public sealed class PostgresOptions
+public sealed record PostgresOptions
 {
     private static readonly string[] ReservedInitDbOptions = ["pgdata", "nosync", "pwfile", "sync-only", "version"];
 
@@ -81,7 +83,7 @@ public sealed class PostgresOptions
     internal DivergedWalOptions DivergedWal { get; init; } = DivergedWalOptions.Default;
 
     /// <summary>The <c>postgresql</c> section as written.</summary>
-    internal JsonObject Section { get; }
+    internal JsonObject Section { get; private init; }
 
     /// <summary>
     /// Whether files can be created next to the data directory. False if, for example, the data directory is a mount
@@ -93,62 +95,46 @@ public sealed class PostgresOptions
         );
 
     /// <summary>Reads and validates the options.</summary>
-    /// <param name="localConfiguration">The complete local configuration, from the file and the environment.</param>
+    /// <param name="root">The complete local configuration, from the file and the environment.</param>
     /// <exception cref="ConfigurationException">A setting is missing, malformed or not supported.</exception>
-    public static PostgresOptions Read(
-        JsonObject localConfiguration,
-        string scope,
-        string name,
-        string? runDirectory = null
-    )
+    public static PostgresOptions Read(JsonObject root, string scope, string name, string? runDirectory = null)
     {
-        ArgumentNullException.ThrowIfNull(localConfiguration);
-        if (localConfiguration["postgresql"] is not JsonObject section)
-        {
-            throw new ConfigurationException(
-                "postgresql",
-                value: null,
-                "is missing. Describe the local PostgreSQL server there."
-            );
-        }
+        var (hosts, port) = PostgresSchema.Listen.Read(root);
+        var dataDirectory = PostgresSchema.DataDirectory.Read(root);
+        var section = root[PostgresSchema.Section.Path]!.AsObject();
+        var bootstrap = root[BootstrapSchema.Section.Path] as JsonObject;
+        var superuser = ReadUser(UserSchema.Superuser);
+        var hasRewindUser = UserSchema.Rewind.Settings.Any(setting =>
+            UserSchema.Rewind.In(root).Keys.Contains(setting.Key)
+        );
 
-        var (addresses, port) = ReadListen(section);
-        var firstHost = addresses.Split(',')[0];
-        var authentication = section["authentication"] as JsonObject;
-        var superuser = UserCredentials.Read(authentication?["superuser"], "postgresql.authentication.superuser");
-        var dataDirectory = ReadPath(section, "data_dir")
-            ?? throw new ConfigurationException(
-                "postgresql.data_dir",
-                value: null,
-                "is missing. Give the directory of the database cluster."
-            );
-        var bootstrap = localConfiguration["bootstrap"] as JsonObject;
         // Validate the replica creation methods now, so that an error in the local configuration is fatal.
         _ = ReplicaMethod.Read(section, error => throw error);
         return new PostgresOptions(section)
         {
             Scope = scope,
             Name = name,
-            ListenAddresses = addresses,
+            ListenAddresses = string.Join(',', hosts),
             Port = port,
-            ConnectAddress = ReadAddress(section, "connect_address", port) ?? (firstHost, port),
-            ProxyAddress = ReadAddress(section, "proxy_address", port),
+            ConnectAddress = ValueParsers.ParseHostAndPort(PostgresSchema.ConnectAddress.Read(root), port)
+                ?? (hosts[0], port),
+            ProxyAddress = ValueParsers.ParseHostAndPort(PostgresSchema.ProxyAddress.Read(root), port),
             DataDirectory = dataDirectory,
-            ConfigDirectory = ReadPath(section, "config_dir") ?? dataDirectory,
-            PassFile = ReadPath(section, "pgpass") ?? GetDefaultPassFile(),
+            ConfigDirectory = PostgresSchema.ConfigDirectory.Read(root) ?? dataDirectory,
+            PassFile = PostgresSchema.PassFile.Read(root),
             Superuser = superuser,
-            Replication = UserCredentials.Read(authentication?["replication"], "postgresql.authentication.replication"),
-            Rewind = authentication?["rewind"] is JsonObject { Count: > 0 } rewind
-                ? UserCredentials.Read(rewind, "postgresql.authentication.rewind")
-                : superuser,
+            Replication = ReadUser(UserSchema.Replication),
+            Rewind = hasRewindUser ? ReadUser(UserSchema.Rewind) : superuser,
             HasBootstrapSection = bootstrap is not null,
-            InitDbArguments = [.. ReadInitDb(bootstrap)],
+            InitDbArguments = [.. ReadInitDb(root)],
             BootstrapMethod = BootstrapMethod.Read(bootstrap),
-            PostBootstrap = [.. ReadCommand(bootstrap, "post_bootstrap") ?? ReadCommand(bootstrap, "post_init") ?? []],
-            BootstrapHba = [.. ConfigLines.Read(bootstrap?["pg_hba"]) ?? []],
+            PostBootstrap = [.. BootstrapSchema.PostBootstrap.Read(root) ?? []],
+            BootstrapHba = [.. BootstrapSchema.Hba.Read(root) ?? []],
             RunDirectory = runDirectory,
-            DivergedWal = DivergedWalOptions.Read(localConfiguration, dataDirectory),
+            DivergedWal = DivergedWalOptions.Read(root, dataDirectory),
         };
+
+        UserCredentials ReadUser(SettingSection user) => UserCredentials.Read(user.In(root).Content, user.Path);
     }
 
     /// <summary>Returns a copy with the reloadable settings and credentials of <paramref name="reloaded"/>.</summary>
@@ -157,133 +143,133 @@ public sealed class PostgresOptions
     /// the lock on the data directory depend on them. The bootstrap settings keep their values too.
     /// </remarks>
     internal PostgresOptions WithReloaded(PostgresOptions reloaded) =>
-        new(reloaded.Section)
+        this with
         {
-            Scope = Scope,
-            Name = Name,
-            ListenAddresses = ListenAddresses,
-            Port = Port,
-            ConnectAddress = ConnectAddress,
-            ProxyAddress = ProxyAddress,
-            DataDirectory = DataDirectory,
-            ConfigDirectory = ConfigDirectory,
-            PassFile = PassFile,
+            Section = reloaded.Section,
             Superuser = reloaded.Superuser,
             Replication = reloaded.Replication,
             Rewind = reloaded.Rewind,
-            InitDbArguments = InitDbArguments,
-            BootstrapMethod = BootstrapMethod,
-            PostBootstrap = PostBootstrap,
-            BootstrapHba = BootstrapHba,
-            HasBootstrapSection = HasBootstrapSection,
-            RunDirectory = RunDirectory,
             DivergedWal = reloaded.DivergedWal,
         };
 
-    private static (string Addresses, int Port) ReadListen(JsonObject section)
-    {
-        const string Setting = "postgresql.listen";
-        const int DefaultPort = 5432;
-        var text = ValueParsers.GetText(section["listen"]);
-        if (string.IsNullOrWhiteSpace(text))
-        {
-            throw new ConfigurationException(
-                Setting,
-                value: null,
-                "is missing. Give host:port, for example 10.0.0.1:5432 or *:5432."
-            );
-        }
-
-        // Several hosts share one port, which follows the last of them.
-        var comma = text.LastIndexOf(',');
-        var last = ValueParsers.ParseHostAndPort(text[(comma + 1)..], DefaultPort);
-        if (last is not ({ Length: > 0 } host, > 0 and var port))
-        {
-            throw new ConfigurationException(Setting, text, "is not host:port with a port from 1 to 65535.");
-        }
-
-        var hosts = (comma < 0 ? [] : text[..comma].Split(',', StringSplitOptions.TrimEntries)).Append(host).ToArray();
-        if (hosts.Any(entry => entry.Length == 0 || entry.Any(c => char.IsWhiteSpace(c) || char.IsControl(c))))
-        {
-            throw new ConfigurationException(Setting, text, "contains an empty host name or one with white space.");
-        }
-
-        if (hosts.Length > 1 && hosts.Contains("*"))
-        {
-            // The words "expecting '*' alone" are Patroni's.
-            throw new ConfigurationException(Setting, text, "expecting '*' alone: it stands for all addresses.");
-        }
-
-        return (string.Join(',', hosts.Select(entry => entry.Trim('[', ']'))), port);
-    }
-
-    private static (string Host, int Port)? ReadAddress(JsonObject section, string key, int defaultPort)
-    {
-        var text = ValueParsers.GetText(section[key]);
-        if (string.IsNullOrWhiteSpace(text))
-        {
-            return null;
-        }
-
-        return ValueParsers.ParseHostAndPort(text, defaultPort) is ({ Length: > 0 }, > 0) address
-            ? address
-            : throw new ConfigurationException($"postgresql.{key}", text, "is not host:port.");
-    }
-
-    private static string? ReadPath(JsonObject section, string key)
-    {
-        var text = ValueParsers.GetText(section[key]);
-        if (string.IsNullOrEmpty(text))
-        {
-            return null;
-        }
-
-        if (text.Any(char.IsControl))
-        {
-            throw new ConfigurationException(
-                $"postgresql.{key}",
-                text,
-                "contains a line break or another control character, which PostgreSQL's files cannot represent."
-            );
-        }
-
-        if (text.StartsWith("~/", StringComparison.Ordinal))
-        {
-            text = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), text[2..]);
-        }
-
-        return Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
-    }
-
-    private static string GetDefaultPassFile() =>
-        Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "pgpass");
-
-    private static List<string> ReadInitDb(JsonObject? bootstrap) =>
+    private static List<string> ReadInitDb(JsonObject root) =>
         OptionList.Read(
-            bootstrap?["initdb"],
+            BootstrapSchema.InitDb.Read(root),
             (name, _) => ReservedInitDbOptions.Contains(name) ? "is set by the agent itself; remove it." : null,
-            (option, reason) => throw new ConfigurationException("bootstrap.initdb", option, reason)
+            (option, reason) => throw new ConfigurationException(BootstrapSchema.InitDb.Path, option, reason)
+        );
+}
+
+/// <summary>Declares the settings of the section <c>postgresql</c> that can only be local.</summary>
+public static class PostgresSchema
+{
+    public const int DefaultPort = 5432;
+
+    private static readonly SettingType<string> FullPath = FilePath
+        .Where(text => !string.IsNullOrWhiteSpace(text))
+        .Where(
+            text => !text.Any(char.IsControl),
+            "contains a line break or another control character, which PostgreSQL's files cannot represent"
+        )
+        .Select(ToFullPath);
+
+    private static readonly SettingType<string> Address = PublishedAddress(DefaultPort)
+        .Named("HOST:PORT (with a port from 1 to 65535)")
+        .Where(text => ValueParsers.ParseHostAndPort(text, DefaultPort)?.Port > 0);
+
+    // The words "expecting '*' alone" are Patroni's.
+    private static readonly SettingType<(string[] Hosts, int Port)> ListenAddresses = Text.Named(
+            "HOST:PORT or HOST,HOST:PORT (with a port from 1 to 65535)"
+        )
+        .Select(SplitListen)
+        .Where(listen => listen.Port > 0)
+        .Where(listen => listen.Hosts.All(IsHost), "contains an empty host name or one with white space")
+        .Where(
+            listen => listen.Hosts is [_] || !listen.Hosts.Contains("*"),
+            "expecting '*' alone: it stands for all addresses"
         );
 
-    private static List<string>? ReadCommand(JsonObject? bootstrap, string key)
+    /// <summary>
+    /// The section also takes the <see href="docs/settings.md#local-or-dynamic-configuration">settings that can be
+    /// local or dynamic</see>.
+    /// </summary>
+    public static readonly SettingSection Section = new("postgresql")
     {
-        var text = ValueParsers.GetText(bootstrap?[key]);
-        if (string.IsNullOrWhiteSpace(text))
-        {
-            return null;
-        }
+        VariablePrefix = "POSTGRESQL_",
+        Traits = AtStartup,
+    };
 
-        try
-        {
-            return ShellArguments.Split(text);
-        }
-        catch (FormatException e)
-        {
-            throw new ConfigurationException(
-                $"bootstrap.{key}",
-                "(a command)",
-                $"cannot be split into arguments: {e.Message}."
-            );
-        }
+    /// <summary>
+    /// Sets <c>listen_addresses</c> and <c>port</c>. The agent connects to its server through this address.
+    /// </summary>
+    public static readonly Setting<(string[] Hosts, int Port)> Listen = Section.Required(
+        "listen",
+        ListenAddresses,
+        "Specify the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432."
+    );
+
+    /// <summary>
+    /// The address at which other members and clients reach the server. <c>--validate-config</c> requires it.
+    /// </summary>
+    /// <value>the first host of <c>listen</c></value>
+    public static readonly Setting<string?> ConnectAddress = Section.Optional(
+        "connect_address",
+        Address,
+        RequiredByValidation
+    );
+
+    /// <summary>
+    /// The address of a connection pooler. It is only published, as <c>proxy_url</c> in the member key.
+    /// </summary>
+    public static readonly Setting<string?> ProxyAddress = Section.Optional("proxy_address", Address);
+
+    /// <summary>The data directory. If it is empty or missing, the agent creates a replica or a new cluster.</summary>
+    public static readonly Setting<string> DataDirectory = Section.Required(
+        "data_dir",
+        FullPath,
+        "Specify the path of PostgreSQL's data directory."
+    );
+
+    /// <summary>
+    /// The directory of <c>postgresql.conf</c>, as in the <see href="docs/debian.md">Debian layout</see>.
+    /// </summary>
+    /// <value>as <c>data_dir</c></value>
+    public static readonly Setting<string?> ConfigDirectory = Section.Optional("config_dir", FullPath);
+
+    /// <summary>The password file that the agent writes for replication and for PostgreSQL's programs.</summary>
+    public static readonly Setting<string> PassFile = Section.Add("pgpass", FullPath, "~/pgpass");
+
+    /// <summary>The older place of <c>name</c>.</summary>
+    public static readonly Setting MemberName = Section.Optional("name", Scalar, NoVariable);
+
+    /// <summary>All sections that <see cref="PostgresOptions"/> is read from.</summary>
+    public static readonly SettingSection[] Sections =
+    [
+        Section,
+        UserSchema.Superuser,
+        UserSchema.Replication,
+        UserSchema.Rewind,
+        BootstrapSchema.Section,
+        DivergedWalSchema.Section,
+    ];
+
+    /// <summary>
+    /// Several hosts share one port, which follows the last of them. The port is 0 if it is malformed.
+    /// </summary>
+    private static (string[] Hosts, int Port) SplitListen(string text)
+    {
+        var items = text.Split(',', StringSplitOptions.TrimEntries);
+        var (last, port) = ValueParsers.ParseHostAndPort(items[^1], DefaultPort) ?? ("", 0);
+        return ([.. items[..^1].Select(host => host.Trim('[', ']')), last], port);
+    }
+
+    private static bool IsHost(string host) => host != "" && !host.Any(c => char.IsWhiteSpace(c) || char.IsControl(c));
+
+    private static string ToFullPath(string text)
+    {
+        var path = text is ['~', '/', .. var rest]
+            ? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), rest)
+            : text;
+        return Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Core.State.Lease;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Guard.Linux;
@@ -5,7 +6,7 @@ using HaAgent.Guard.Processes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.ProcessOptions;
+using HaAgent.Postgres.Settings;
 using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Guarding;
@@ -99,25 +100,32 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     /// </summary>
     /// <param name="ttl">Returns for how long the DCS guarantees a lease with the current <c>ttl</c>.</param>
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
-    public static LeaseGuard Open(AgentOptions options, Func<TimeSpan> ttl, TimeProvider clock, ILogger log)
+    public static LeaseGuard Open(
+        JsonObject configuration,
+        string runDirectory,
+        Func<TimeSpan> ttl,
+        TimeProvider clock,
+        ILogger log
+    )
     {
-        var deadlineRecord = OpenDeadlineRecord(options.RunDirectory, options.Postgres.DataDirectory);
+        var dataDirectory = PostgresSchema.DataDirectory.Read(configuration);
+        var deadlineRecord = OpenDeadlineRecord(runDirectory, dataDirectory);
         var watchdog = new Watchdog(
-            options.Watchdog,
+            WatchdogOptions.Read(configuration),
             deviceMayBeRunning: deadlineRecord.State != DeadlineState.Disarmed,
             ttl,
             clock,
             log
         );
         watchdog.Start();
-        if (!options.IsGuardEnabled)
+        if (!FencingSchema.IsGuardEnabled.Read(configuration))
         {
             GuardLog.Disabled(log);
-            return new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor: null, watchdog);
+            return new LeaseGuard(deadlineRecord, dataDirectory, supervisor: null, watchdog);
         }
 
         var supervisor = new GuardSupervisor(deadlineRecord, new GuardLauncher(log), clock, log);
-        var guard = new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor, watchdog);
+        var guard = new LeaseGuard(deadlineRecord, dataDirectory, supervisor, watchdog);
 
         // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced, so
         // clear it. Reset and TryDisarm both keep the deadline while a server process exists.

@@ -74,15 +74,13 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     public void Apply(LogOptions options)
     {
         string? warning;
-        LogOptions previousOptions;
         lock (_lock)
         {
             var previous = _pipeline;
-            previousOptions = previous.Options;
             // If this throws, the previous pipeline stays in use.
             _pipeline = BuildPipeline(
                 options,
-                options.Directory == previousOptions.Directory ? previous : null,
+                options.Directory == previous.Options.Directory ? previous : null,
                 out warning
             );
             foreach (var (name, category) in _categories)
@@ -96,10 +94,6 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         }
 
         LogNotice(warning);
-        foreach (var notice in options.Notices.Except(previousOptions.Notices))
-        {
-            LogNotice(notice);
-        }
     }
 
     /// <summary>Stops accepting records, and waits until the queued records are written.</summary>

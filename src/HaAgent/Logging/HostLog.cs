@@ -59,13 +59,6 @@ internal static partial class HostLog
     )]
     public static partial void InvalidSetting(ILogger logger, string problem, string consequence);
 
-    [LoggerMessage(
-        EventId = 6007,
-        Level = LogLevel.Error,
-        Message = "{Setting} = {Value} is not supported by this version; {Consequence}"
-    )]
-    public static partial void UnsupportedSetting(ILogger logger, string setting, string value, string consequence);
-
     [LoggerMessage(EventId = 6008, Level = LogLevel.Information, Message = "Received a stop request: shutting down")]
     public static partial void ShuttingDown(ILogger logger);
 

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Validation;
+using HaAgent.Configuration.Tls;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
-using HaAgent.Model.Formats;
+using HaAgent.Guarding;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Settings;
+using HaAgent.Routing.FloatingIp;
+using HaAgent.Web.Hosting;
 
 namespace HaAgent.ProcessOptions;
 
@@ -17,7 +18,7 @@ namespace HaAgent.ProcessOptions;
 internal sealed record AgentOptions
 {
     /// <summary>The namespace and the scope, as in <c>/service/demo/</c>.</summary>
-    public string ClusterPrefix => $"{Local.Namespace}/{Local.Scope.Trim('/')}/";
+    public string ClusterPrefix => $"{Local.Namespace.TrimEnd('/')}/{Local.Scope.Trim('/')}/";
 
     public required LocalConfiguration Local { get; init; }
     public required IDcsBackend Dcs { get; init; }
@@ -33,7 +34,6 @@ internal sealed record AgentOptions
     public required BootstrapOptions Bootstrap { get; init; }
     public ImmutableArray<FloatingIpOptions> FloatingIps { get; init; } = [];
     public required string RunDirectory { get; init; }
-    public required bool IsGuardEnabled { get; init; }
     public required WatchdogOptions Watchdog { get; init; }
 
     /// <summary>Reads and validates all sections.</summary>
@@ -41,7 +41,7 @@ internal sealed record AgentOptions
     public static AgentOptions Load(LocalConfiguration local, IReadOnlyDictionary<string, string> environment)
     {
         var root = local.Root;
-        var (section, sectionName) = GetDcsSection(root);
+        var (sectionName, section) = DcsSections.Require(root);
         var runDirectory = RunDirectoryLocator.Choose(local, environment);
         var postgres = PostgresOptions.Read(root, local.Scope, local.Name.Value, runDirectory);
         var rest = RestApiOptions.Read(root);
@@ -56,11 +56,10 @@ internal sealed record AgentOptions
             Ctl = CtlOptions.Read(root),
             PgBouncer = PgBouncerOptions.Read(root),
             Log = LogOptions.Read(root),
-            Events = ReadEvents(root),
+            Events = EventOptions.Read(root),
             Bootstrap = BootstrapOptions.Read(root),
             FloatingIps = FloatingIpOptions.Read(root),
             RunDirectory = runDirectory,
-            IsGuardEnabled = ReadGuardEnabled(root),
             Watchdog = WatchdogOptions.Read(root),
         };
     }
@@ -94,47 +93,13 @@ internal sealed record AgentOptions
             Rest = RestApiOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
             PgBouncer = PgBouncerOptions.Read(local.Root),
-            Events = ReadEvents(local.Root),
+            Events = EventOptions.Read(local.Root),
         };
-
-    /// <summary>Reads <c>haagent.guard</c>, which enables the lease guard process. The default is on.</summary>
-    internal static bool ReadGuardEnabled(JsonObject root) =>
-        (root["haagent"] as JsonObject)?["guard"] switch
-        {
-            null => true,
-            var node => ValueParsers.ParseBool(node)
-                ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
-        };
-
-    /// <summary>Reads the settings of the journal and the webhooks, and checks the webhooks' CA files.</summary>
-    internal static EventOptions ReadEvents(JsonObject root)
-    {
-        var options = EventOptions.Read(root);
-        foreach (var webhook in options.Webhooks)
-        {
-            _ = WebhookSender.CreateTlsOptions(webhook);
-        }
-
-        return options;
-    }
 
     private static LocalConfiguration ValidateForReload(LocalConfiguration local)
     {
-        LocalConfigurationChecks.RequireReloadable(local.Root);
-        // haagent.guard takes effect only at the next start. Validate it now, because an invalid value would make that
-        // start fail.
-        _ = ReadGuardEnabled(local.Root);
+        local.RequireValid();
+        _ = MemberTls.CreateForAgent(CtlOptions.Read(local.Root));
         return local;
-    }
-
-    private static (JsonObject Section, string Name) GetDcsSection(JsonObject root)
-    {
-        return DcsSections.Find(root) is var (name, section)
-            ? (section, name)
-            : throw new ConfigurationException(
-                "etcd3",
-                null,
-                "is missing. List the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379, or add a consul section."
-            );
     }
 }

@@ -275,7 +275,12 @@ internal sealed class SettingsSource : ISettingsSource
 
             Changed?.Invoke();
             await (Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
-            foreach (var setting in StartupOnlySettings.FindChanged(_startupConfiguration.Root, options.Local.Root))
+            foreach (
+                var setting in options.Local.Schema.FindStartupOnlyChanges(
+                    _startupConfiguration.Root,
+                    options.Local.Root
+                )
+            )
             {
                 HostLog.ChangeNeedsRestart(_logger, setting);
             }
@@ -333,7 +338,7 @@ internal sealed class SettingsSource : ISettingsSource
         HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
 
     /// <summary>
-    /// Logs notices and unsupported or invalid settings. Returns the accepted settings, completed with the validation
+    /// Logs notices and invalid settings. Returns the accepted settings, completed with the validation
     /// results, the change counters and the API URL.
     /// </summary>
     private HaSettings LogAndAnnotate(HaSettingsResult.Accepted accepted)
@@ -346,14 +351,6 @@ internal sealed class SettingsSource : ISettingsSource
             {
                 HostLog.Notice(_logger, notice);
             }
-        }
-
-        foreach (var setting in accepted.Settings.Unsupported)
-        {
-            var consequence = setting.EndangersCommits
-                ? "this node will not become leader while it is set"
-                : "it is ignored";
-            HostLog.UnsupportedSetting(_logger, setting.Name, setting.Value, consequence);
         }
 
         LogInvalidSettings();
@@ -381,7 +378,7 @@ internal sealed class SettingsSource : ISettingsSource
     private string DescribeConsequence(InvalidSetting setting) =>
         setting switch
         {
-            { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] } => "It is raised to the minimum.",
+            { IsRaisedToMinimum: true } => "It is raised to the minimum.",
             _ when _hasLastGood => "The last good value stays in force.",
             _ => "This member knows no last good value.",
         };

@@ -40,7 +40,12 @@ internal static class GenerateCommand
         }
 
         var environment = ProcessEnvironment.Capture();
-        var root = ConfigurationTemplate.Create(Dns.GetHostName(), ServerSection.BuildDefaultParameters(), environment);
+        var root = ConfigurationTemplate.Create(
+            Dns.GetHostName(),
+            ServerSection.BuildDefaultParameters(),
+            environment,
+            AgentSchema.Local
+        );
         if (arguments.Command == AgentArguments.AgentCommand.GenerateSample)
         {
             ConfigurationTemplate.AddSampleSettings(root, environment.GetValueOrDefault("PATH") ?? "");

@@ -2,18 +2,19 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Validation;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
-using HaAgent.ProcessOptions;
 using HaAgent.Routing.FloatingIp;
 using HaAgent.Routing.HaProxy;
+using HaAgent.Setup.Validation;
+using HaAgent.Web.Hosting;
 
 namespace HaAgent.Setup;
 
@@ -50,14 +51,14 @@ internal static class StartupDryRun
         CancellationToken cancellationToken
     )
     {
-        var errors = new List<ConfigurationException>();
+        var errors = local.FindErrors().ToList();
         var warnings = local.Warnings.ToList();
+        var errorsBeforeDcs = errors.Count;
         var dcs = ReadDcs(local, errors);
-        var isDcsValid = errors.Count == 0;
+        var isDcsValid = errors.Count == errorsBeforeDcs;
         warnings.AddRange(ReadCollectingErrors(local.Root, RestApiOptions.Read, errors: [])?.Notices ?? []);
         ReadCollectingErrors(local.Root, WebOptions.Read, errors);
-        ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
-        ReadCollectingErrors(local.Root, AgentOptions.ReadEvents, errors);
+        ReadCollectingErrors(local.Root, EventOptions.Read, errors);
         var errorsBeforePoolers = errors.Count;
         var poolers = ReadCollectingErrors(local.Root, PgBouncerOptions.Read, errors);
         poolers = errors.Count == errorsBeforePoolers ? poolers : null;
@@ -133,11 +134,6 @@ internal static class StartupDryRun
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)
     {
-        foreach (var notice in UnsupportedFeatureCheck.Check(root).Notices)
-        {
-            yield return notice;
-        }
-
         if (
             WatchdogOptions.Read(root) is { Mode: WatchdogMode.Required, Device: var device }
             && WatchdogDevice.FindAccessError(device) is { } accessError
@@ -197,13 +193,7 @@ internal static class StartupDryRun
 
     private static bool Remove(JsonObject root, string path)
     {
-        var keys = path.Split('.');
-        JsonNode? section = root;
-        foreach (var key in keys[..^1])
-        {
-            section = (section as JsonObject)?[key];
-        }
-
-        return (section as JsonObject)?.Remove(keys[^1]) == true;
+        var key = path.Split('.')[^1];
+        return (SettingValues.At(root, path[..^key.Length]).Content as JsonObject)?.Remove(key) == true;
     }
 }

@@ -1,9 +1,9 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
+using HaAgent.Setup.Validation;
 
 namespace HaAgent.Setup;
 
@@ -14,7 +14,7 @@ internal static class ValidateCommand
     public static async Task<int> RunAsync(AgentArguments arguments)
     {
         var environment = ProcessEnvironment.Capture();
-        var local = LocalConfiguration.Load(arguments.ConfigPath, environment);
+        var local = LocalConfiguration.Load(arguments.ConfigPath, environment, AgentSchema.Local);
         var errors = await ConfigurationValidator.ValidateAsync(
             local,
             environment.GetValueOrDefault("PATH") ?? "",

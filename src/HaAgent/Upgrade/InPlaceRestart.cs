@@ -5,7 +5,6 @@ using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.Postgres.Processes;
 using HaAgent.Runtime.Status;
-using HaAgent.Settings;
 
 namespace HaAgent.Upgrade;
 
@@ -103,7 +102,8 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         try
         {
             var current = configuration.Reload() ?? configuration;
-            return StartupOnlySettings.FindChanged(configuration.Root, current.Root).FirstOrDefault() is { } setting
+            return
+                current.Schema.FindStartupOnlyChanges(configuration.Root, current.Root).FirstOrDefault() is { } setting
                 ? $"{setting} has changed in the configuration, and such a change needs a stop and a start of the agent"
                 : await RunCheckCommandAsync();
         }

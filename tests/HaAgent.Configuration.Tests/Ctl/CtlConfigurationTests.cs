@@ -1,4 +1,5 @@
 using HaAgent.Configuration.Ctl;
+using HaAgent.Dcs;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Tests.Ctl;
@@ -32,7 +33,7 @@ public sealed class CtlConfigurationTests : IDisposable
         Assert.Equal("option", LoadScope(Path.Combine(_directory.Path, "option")));
 
         string? LoadScope(string? option = null) =>
-            CtlConfiguration.Load(option, TestVariables.Create([.. variables])).Scope;
+            CtlConfiguration.Load(option, TestVariables.Create([.. variables]), DcsFactory.Sections).Scope;
     }
 
     [Fact]
@@ -46,7 +47,7 @@ public sealed class CtlConfigurationTests : IDisposable
     public void Fails_WhenSpecifiedFileIsMissing()
     {
         var error = Assert.Throws<ConfigurationException>(() =>
-            CtlConfiguration.Load("/nowhere.yml", TestVariables.Empty)
+            CtlConfiguration.Load("/nowhere.yml", TestVariables.Empty, DcsFactory.Sections)
         );
         Assert.Equal(
             "Provided config file /nowhere.yml not existing or no read rights. Check the -c/--config-file parameter",
@@ -64,19 +65,17 @@ public sealed class CtlConfigurationTests : IDisposable
         );
         var configuration = CtlConfiguration.Load(
             Path.Combine(_directory.Path, ".config/patroni/patronictl.yaml"),
-            environment
+            environment,
+            DcsFactory.Sections
         );
-        Assert.Equal(
-            ("s", "etcd3", "service"),
-            (configuration.Scope, configuration.GetDcsSection().Name, configuration.Namespace)
-        );
+        Assert.Equal(("s", "etcd3"), (configuration.Scope, configuration.GetDcsSection().Name));
     }
 
     [Fact]
     public void Fails_WhenNoDcsIsConfigured()
     {
         var error = Assert.Throws<ConfigurationException>(() =>
-            CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere"))).GetDcsSection()
+            CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere")), DcsFactory.Sections).GetDcsSection()
         );
         Assert.StartsWith(
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3\n",
@@ -92,7 +91,7 @@ public sealed class CtlConfigurationTests : IDisposable
             "x.yml",
             "namespace: a\netcd3: {hosts: [x], cacert: /c, password: p, protocol: https}\nconsul: {host: y}\n"
         );
-        var root = CtlConfiguration.Load(path, TestVariables.Empty, "etcd3://[::1]:2380/ns").Root;
+        var root = CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections, "etcd3://[::1]:2380/ns").Root;
         Assert.Equal(
             """{"namespace":"ns","etcd3":{"protocol":"https","cacert":"/c","password":"p","host":"[::1]:2380"}}""",
             root.ToJsonString()
@@ -103,7 +102,10 @@ public sealed class CtlConfigurationTests : IDisposable
     public void KeepsTls_WhenDcsUrlReplacesHttpsUrl()
     {
         var path = _directory.WriteFile("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
-        var section = CtlConfiguration.Load(path, TestVariables.Empty, "etcd3://y").GetDcsSection().Section;
+        var section = CtlConfiguration
+            .Load(path, TestVariables.Empty, DcsFactory.Sections, "etcd3://y")
+            .GetDcsSection()
+            .Section;
         Assert.Equal(("https", "/p"), ((string?)section["protocol"], (string?)section["password_file"]));
     }
 
@@ -117,7 +119,7 @@ public sealed class CtlConfigurationTests : IDisposable
             setting,
             Assert
                 .Throws<ConfigurationException>(() =>
-                    CtlConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty)
+                    CtlConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty, DcsFactory.Sections)
                 )
                 .Setting
         );
@@ -126,9 +128,13 @@ public sealed class CtlConfigurationTests : IDisposable
     public void IgnoresErrors_InAgentOnlySettings()
     {
         var path = _directory.WriteFile("x.yml", "postgresql: {parameters: [a]}\n");
-        Assert.Single(CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_LOG_FILE_NUM", "x"))).Warnings);
+        Assert.Single(
+            CtlConfiguration
+                .Load(path, TestVariables.Create(("PATRONI_RESTAPI_THREAD_POOL_SIZE", "x")), DcsFactory.Sections)
+                .Warnings
+        );
         Assert.Throws<ConfigurationException>(() =>
-            CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_CTL_INSECURE", "x")))
+            CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_CTL_INSECURE", "x")), DcsFactory.Sections)
         );
     }
 
@@ -139,7 +145,7 @@ public sealed class CtlConfigurationTests : IDisposable
             "x.yml",
             "restapi: {authentication: {username: r, password: 0123}, cafile: /ca}\n"
         );
-        var options = CtlConfiguration.Load(path, TestVariables.Empty).ReadOptions(insecure: true);
+        var options = CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections).ReadOptions(insecure: true);
         Assert.Equal(
             ("r", "83", "/ca", true),
             (
@@ -151,7 +157,11 @@ public sealed class CtlConfigurationTests : IDisposable
         );
         Assert.DoesNotContain("83", options.ToString(), StringComparison.Ordinal);
         var both = CtlConfiguration
-            .Load(path, TestVariables.Create(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")))
+            .Load(
+                path,
+                TestVariables.Create(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")),
+                DcsFactory.Sections
+            )
             .ReadOptions(insecure: false);
         Assert.Equal(("c", "p", false), (both.Authentication!.Username, both.Authentication.Password, both.Insecure));
     }

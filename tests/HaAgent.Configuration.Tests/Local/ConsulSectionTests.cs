@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Ctl;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
+using HaAgent.Dcs;
+using HaAgent.ProcessOptions;
+using HaAgent.Setup.Validation;
 
 namespace HaAgent.Configuration.Tests.Local;
 
@@ -71,7 +73,7 @@ public sealed class ConsulSectionTests : IDisposable
 
         Assert.Equal(
             """{"consul":{"token_file":"/t","dc":"east","scheme":"https","host":"y:8500"},"namespace":"db"}""",
-            CtlConfiguration.Load(path, TestVariables.Empty, "consul://y/db").Root.ToJsonString()
+            CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections, "consul://y/db").Root.ToJsonString()
         );
     }
 
@@ -80,13 +82,18 @@ public sealed class ConsulSectionTests : IDisposable
     {
         var environment = TestVariables.Create(("PATRONI_CONSUL_HOST", "127.0.0.1:8500"));
 
-        var root = ConfigurationTemplate.Create("localhost", [], environment);
+        var root = ConfigurationTemplate.Create("localhost", [], environment, AgentSchema.Local);
 
         Assert.Equal(["consul"], DcsSections.Known.Where(root.ContainsKey));
     }
 
-    private static string GetNotice(JsonObject root) => Assert.Single(UnsupportedFeatureCheck.Check(root).Notices);
+    private static string GetNotice(JsonObject root) =>
+        Assert.Single(DcsSections.FindWarnings(root).Concat(AgentSchema.Local.FindWarnings(root)));
 
     private LocalConfiguration Load(string yaml, params (string, string)[] variables) =>
-        LocalConfiguration.Load(_directory.WriteFile("x.yml", yaml + "\n"), TestVariables.Create(variables));
+        LocalConfiguration.Load(
+            _directory.WriteFile("x.yml", yaml + "\n"),
+            TestVariables.Create(variables),
+            AgentSchema.Local
+        );
 }

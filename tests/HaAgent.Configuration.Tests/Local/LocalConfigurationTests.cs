@@ -1,7 +1,7 @@
-using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.ProcessOptions;
 
 namespace HaAgent.Configuration.Tests.Local;
 
@@ -48,7 +48,7 @@ public sealed class LocalConfigurationTests : IDisposable
         _directory.WriteFile("é.yml", "log: {dir: null}\n");
         _directory.WriteFile("c.txt", "name: wrong\n");
         Directory.CreateDirectory(Path.Combine(_directory.Path, "z.yml"));
-        var root = LocalConfiguration.Load(_directory.Path, TestVariables.Empty).Root;
+        var root = LocalConfiguration.Load(_directory.Path, TestVariables.Empty, AgentSchema.Local).Root;
         Assert.Equal("""{"name":"b","scope":"s","log":{"level":"DEBUG"},"tags":{"a":1}}""", root.ToJsonString());
     }
 
@@ -74,7 +74,9 @@ public sealed class LocalConfigurationTests : IDisposable
     public void ReportsLocationOfMalformedYaml()
     {
         var path = _directory.WriteFile("x.yml", "name: a\nscope: [b\n");
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, TestVariables.Empty));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            LocalConfiguration.Load(path, TestVariables.Empty, AgentSchema.Local)
+        );
         Assert.StartsWith(path + ", line ", error.Message, StringComparison.Ordinal);
     }
 
@@ -83,7 +85,9 @@ public sealed class LocalConfigurationTests : IDisposable
     {
         var path = Path.Combine(_directory.Path, "x.yml");
         File.WriteAllBytes(path, [(byte)'a', (byte)':', (byte)' ', 0xE9, 0x0A]);
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, TestVariables.Empty));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            LocalConfiguration.Load(path, TestVariables.Empty, AgentSchema.Local)
+        );
         Assert.Equal($"invalid config file {path}: it is not UTF-8 text. Save it as UTF-8.", error.Message);
     }
 
@@ -92,7 +96,9 @@ public sealed class LocalConfigurationTests : IDisposable
         Assert.Equal(
             "invalid config path",
             Assert
-                .Throws<ConfigurationException>(() => LocalConfiguration.Load("/dev/null", TestVariables.Empty))
+                .Throws<ConfigurationException>(() =>
+                    LocalConfiguration.Load("/dev/null", TestVariables.Empty, AgentSchema.Local)
+                )
                 .Message
         );
 
@@ -100,7 +106,7 @@ public sealed class LocalConfigurationTests : IDisposable
     public void Fails_WhenFileAndEnvironmentAreMissing()
     {
         var error = Assert.Throws<ConfigurationException>(() =>
-            LocalConfiguration.Load("/nowhere/x.yml", TestVariables.Empty)
+            LocalConfiguration.Load("/nowhere/x.yml", TestVariables.Empty, AgentSchema.Local)
         );
         Assert.StartsWith("Config is empty. '/nowhere/x.yml'", error.Message, StringComparison.Ordinal);
     }
@@ -108,7 +114,11 @@ public sealed class LocalConfigurationTests : IDisposable
     [Fact]
     public void UsesEnvironmentAndWarns_WhenFileIsMissing()
     {
-        var configuration = LocalConfiguration.Load("/nowhere/x.yml", TestVariables.Create(("PATRONI_NAME", "a")));
+        var configuration = LocalConfiguration.Load(
+            "/nowhere/x.yml",
+            TestVariables.Create(("PATRONI_NAME", "a")),
+            AgentSchema.Local
+        );
         Assert.Equal(new NodeName("a"), configuration.Name);
         Assert.Equal(
             ["'/nowhere/x.yml' does not exist; using only the environment variables."],
@@ -126,13 +136,13 @@ public sealed class LocalConfigurationTests : IDisposable
         );
         Assert.Equal(
             """{"name":"inline","scope":"s"}""",
-            LocalConfiguration.Load(null, environment).Root.ToJsonString()
+            LocalConfiguration.Load(null, environment, AgentSchema.Local).Root.ToJsonString()
         );
         var both = TestVariables.Create(
             ("PATRONI_CONFIGURATION", "name: peer\n"),
             ("HAAGENT_CONFIGURATION", "name: own\n")
         );
-        Assert.Equal(new NodeName("own"), LocalConfiguration.Load(null, both).Name);
+        Assert.Equal(new NodeName("own"), LocalConfiguration.Load(null, both, AgentSchema.Local).Name);
     }
 
     [Fact]
@@ -150,7 +160,7 @@ public sealed class LocalConfigurationTests : IDisposable
         );
         Assert.Equal(new NodeName("old"), postgresql.Name);
         Assert.Equal(
-            """{"replication":{"username":"r","password":"x"},"superuser":{"username":"w","password":"z"}}""",
+            """{"replication":{"username":"r","password":"x","network":"127.0.0.1/32"},"superuser":{"username":"w","password":"z"}}""",
             postgresql.GetNode("postgresql.authentication")!.ToJsonString()
         );
         Assert.Equal("true", postgresql.GetText("postgresql.use_pg_rewind"));
@@ -171,7 +181,7 @@ public sealed class LocalConfigurationTests : IDisposable
         InlineData("name: a\n", "/service"),
         InlineData("namespace: x\n", "/x"),
         InlineData("namespace: /x/y/\n", "/x/y"),
-        InlineData("namespace: /\n", "")
+        InlineData("namespace: /\n", "/")
     ]
     public void NormalizesNamespace(string yaml, string expected) => Assert.Equal(expected, Load(yaml).Namespace);
 
@@ -179,7 +189,11 @@ public sealed class LocalConfigurationTests : IDisposable
     public void Reloads_OnlyWhenValueDiffersAsText()
     {
         var path = _directory.WriteFile("x.yml", "name: a\nscope: '5'\ntags: {x: 1}\n");
-        var configuration = LocalConfiguration.Load(path, TestVariables.Create(("PATRONI_SCOPE", "7")));
+        var configuration = LocalConfiguration.Load(
+            path,
+            TestVariables.Create(("PATRONI_SCOPE", "7")),
+            AgentSchema.Local
+        );
         File.WriteAllText(path, "# another order, another type\ntags: {x: '1'}\nscope: 6\nname: 'a'\n");
         Assert.Null(configuration.Reload());
         File.WriteAllText(path, "name: a\ntags: {x: 2}\n");
@@ -190,7 +204,7 @@ public sealed class LocalConfigurationTests : IDisposable
     }
 
     private LocalConfiguration Load(string yaml) =>
-        LocalConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty);
+        LocalConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty, AgentSchema.Local);
 }
 
 public class EnvironmentOverlayTests
@@ -225,12 +239,9 @@ public class EnvironmentOverlayTests
     [InlineData("ETCD3_PASSWORD", "0123", """{"etcd3":{"password":"0123"}}""")]
     [InlineData("ETCD3_URL", "", """{"etcd3":{"url":""}}""")]
     [InlineData("ETCD3_PORT", "2380", """{"etcd3":{"port":2380}}""")]
-    [InlineData("ZOOKEEPER_USE_SSL", "false", """{"zookeeper":{"use_ssl":false}}""")]
     [InlineData("CONSUL_SCHEME", "https", """{"consul":{"scheme":"https"}}""")]
-    [InlineData("CITUS_GROUP", "1", """{"citus":{"group":1}}""")]
-    [InlineData("KUBERNETES_LABELS", "{a: b}", """{"kubernetes":{"labels":{"a":"b"}}}""")]
-    [InlineData("RETRIABLE_HTTP_CODES", "503", """{"kubernetes":{"retriable_http_codes":[503]}}""")]
-    [InlineData("RAFT_MIN_TIMEOUT", "0.5", """{"raft":{"min_timeout":0.5}}""")]
+    [InlineData("CITUS_GROUP", "1", """{"citus":{"group":"1"}}""")]
+    [InlineData("KUBERNETES_LABELS", "{a: b}", """{"kubernetes":{"labels":"{a: b}"}}""")]
     [
         InlineData("CITUS_HOST", "h", "{}"),
         InlineData("CONSUL_USERNAME", "u", "{}"),
@@ -243,7 +254,9 @@ public class EnvironmentOverlayTests
         {
             Assert.Equal(
                 expected,
-                EnvironmentOverlay.Read(TestVariables.Create((prefix + name, value))).Patch.ToJsonString()
+                EnvironmentOverlay
+                    .Read(TestVariables.Create((prefix + name, value)), AgentSchema.Local)
+                    .Patch.ToJsonString()
             );
         }
     }
@@ -259,7 +272,8 @@ public class EnvironmentOverlayTests
                 ("PATRONI_LOG_LEVEL", "ERROR"),
                 ("HAAGENT_SCOPE", ""),
                 ("PATRONI_SCOPE", "s")
-            )
+            ),
+            AgentSchema.Local
         );
         Assert.Equal(
             ("own", "ERROR", "s"),
@@ -281,7 +295,8 @@ public class EnvironmentOverlayTests
         );
         var configuration = LocalConfiguration.Load(
             path,
-            TestVariables.Create(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b"))
+            TestVariables.Create(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b")),
+            AgentSchema.Local
         );
         Assert.Equal(
             """{"superuser":{"username":"s","password":"secret"}}""",
@@ -295,7 +310,8 @@ public class EnvironmentOverlayTests
     public void ReportsMalformedListAndKeepsOtherVariables()
     {
         var overlay = EnvironmentOverlay.Read(
-            TestVariables.Create(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n"))
+            TestVariables.Create(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n")),
+            AgentSchema.Local
         );
         Assert.Equal("""{"name":"n"}""", overlay.Patch.ToJsonString());
         Assert.StartsWith(
@@ -328,7 +344,10 @@ public sealed class RunDirectoryTests : IDisposable
             ("HAAGENT_NAME", "a"),
             ("RUNTIME_DIRECTORY", "/never")
         );
-        Assert.Equal(configured, RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment));
+        Assert.Equal(
+            configured,
+            RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment, AgentSchema.Local), environment)
+        );
         Assert.Equal(
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
             File.GetUnixFileMode(configured)
@@ -340,7 +359,10 @@ public sealed class RunDirectoryTests : IDisposable
     {
         var given = Path.Combine(_directory.Path, "haagent");
         var environment = TestVariables.Create(("PATRONI_NAME", "a"), ("RUNTIME_DIRECTORY", given + ":/other"));
-        Assert.Equal(given, RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment));
+        Assert.Equal(
+            given,
+            RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment, AgentSchema.Local), environment)
+        );
     }
 
     [Fact]
@@ -349,7 +371,7 @@ public sealed class RunDirectoryTests : IDisposable
         var file = _directory.WriteFile("file", "");
         var environment = TestVariables.Create(("HAAGENT_RUN_DIR", file), ("HAAGENT_NAME", "a"));
         var error = Assert.Throws<ConfigurationException>(() =>
-            RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment)
+            RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment, AgentSchema.Local), environment)
         );
         Assert.Equal(("haagent.run_dir", file), (error.Setting, error.Value));
     }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
+using HaAgent.ProcessOptions;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Tests.Options;
@@ -10,7 +11,7 @@ public class LogOptionsTests
     [Fact]
     public void ReadsAllSettings()
     {
-        var options = Read(
+        var (options, warnings) = Read(
             """
             log: {type: json, level: WARN, traceback_level: debug, dateformat: '%H', static_fields: {app: x},
                   max_queue_size: 5, dir: /var/log, file_size: 10, file_num: 0, mode: 0644,
@@ -36,15 +37,16 @@ public class LogOptionsTests
         );
         Assert.Equal(LogLevel.Debug, options.Loggers["patroni.ha"]);
         Assert.Equal(
-            ["log.loggers.x = 'LOUD': expected DEBUG, INFO, WARNING, ERROR or CRITICAL; INFO is used."],
-            options.Notices
+            ["log.loggers.x = 'LOUD': must be DEBUG, INFO, WARNING, ERROR or CRITICAL. Using INFO."],
+            warnings
         );
     }
 
     [Fact]
     public void UsesPatroniDefaults()
     {
-        var options = Read("name: a");
+        var (options, warnings) = Read("name: a");
+        Assert.Empty(warnings);
         Assert.True(
             options
                 is {
@@ -57,13 +59,7 @@ public class LogOptionsTests
         );
         Assert.True(
             options
-                is {
-                    Directory: null,
-                    Mode: null,
-                    DateFormat: null,
-                    Notices: [],
-                    Format: "%(asctime)s %(levelname)s: %(message)s"
-                }
+                is { Directory: null, Mode: null, DateFormat: null, Format: "%(asctime)s %(levelname)s: %(message)s" }
         );
     }
 
@@ -76,10 +72,14 @@ public class LogOptionsTests
     ]
     public void WarnsAndUsesDefault_WhenValueIsInvalid(string yaml)
     {
-        var options = Read(yaml);
-        Assert.Single(options.Notices);
+        var (options, warnings) = Read(yaml);
+        Assert.Single(warnings);
         Assert.Equal(LogOptions.DefaultFormat, options.Format);
     }
 
-    private static LogOptions Read(string yaml) => LogOptions.Read((JsonObject)Yaml11.Parse(yaml, "test")!);
+    private static (LogOptions, IEnumerable<string>) Read(string yaml)
+    {
+        var root = (JsonObject)Yaml11.Parse(yaml, "test")!;
+        return (LogOptions.Read(root), AgentSchema.Local.FindWarnings(root));
+    }
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
+using HaAgent.ProcessOptions;
 
 namespace HaAgent.Configuration.Tests.Options;
 
@@ -30,10 +31,7 @@ public class RestApiOptionsTests
         Assert.Equal(["10.0.0.0/8", "db2"], options.Allowlist);
         Assert.True(options.AllowlistIncludeMembers);
         Assert.Equal([new("X-Frame-Options", "SAMEORIGIN")], options.HttpExtraHeaders);
-        Assert.Equal(
-            (ServerTokens.ProductOnly, 4096, 7),
-            (options.ServerTokens, options.RequestQueueSize, options.ThreadPoolSize)
-        );
+        Assert.Equal(ServerTokens.ProductOnly, options.ServerTokens);
         Assert.Equal(2, options.Notices.Length);
         Assert.Equal("a:***", options.Authentication!.ToString());
     }
@@ -42,11 +40,9 @@ public class RestApiOptionsTests
     public void UsesPatroniDefaults()
     {
         var options = RestApiOptions.Read(Parse("restapi: {listen: '0.0.0.0:8008', server_tokens: loud}"));
-        Assert.Equal(
-            ("0.0.0.0:8008", 5, 5, ServerTokens.Original),
-            (options.ConnectAddress, options.RequestQueueSize, options.ThreadPoolSize, options.ServerTokens)
-        );
-        Assert.True(options is { Authentication: null, Allowlist: [], Notices: [_] });
+        Assert.Equal(("0.0.0.0:8008", ServerTokens.Original), (options.ConnectAddress, options.ServerTokens));
+        Assert.True(options is { Authentication: null, Allowlist: [] });
+        Assert.Single(AgentSchema.Local.FindWarnings(Parse("restapi: {server_tokens: loud}")));
     }
 
     [Fact]

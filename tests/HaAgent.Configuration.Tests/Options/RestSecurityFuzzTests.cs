@@ -4,6 +4,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.ProcessOptions;
 
 namespace HaAgent.Configuration.Tests.Options;
 
@@ -64,7 +65,7 @@ public class RestSecurityFuzzTests
             try
             {
                 var root = new JsonObject { ["restapi"] = section };
-                _ = UnknownKeyCheck.Run(root, []);
+                _ = new UnknownKeyCheck(AgentSchema.Local, root).Run([]);
                 options = RestApiOptions.Read(root);
             }
             catch (ConfigurationException error)

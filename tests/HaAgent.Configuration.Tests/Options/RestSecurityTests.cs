@@ -1,7 +1,8 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Validation;
 using HaAgent.Model.Settings;
+using HaAgent.ProcessOptions;
+using HaAgent.Setup.Validation;
 
 namespace HaAgent.Configuration.Tests.Options;
 
@@ -80,7 +81,7 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("PATRONI_RESTAPI_ALLOWLIST", "10.0.0.0/33", "restapi.allowlist")]
     [InlineData("PATRONI_RESTAPI_PASSWORD", Secret, "restapi.authentication.username")]
     [InlineData("HAAGENT_RESTAPI_VERIFY_CLIENT", "yes", "restapi.verify_client")]
-    [InlineData("HAAGENT_COMMANDS_FROM_DCS", "never", "haagent.commands_from_dcs")]
+    [InlineData("HAAGENT_COMMANDS_FROM_DCS", "never", "HAAGENT_COMMANDS_FROM_DCS")]
     public Task RejectsVariable_WhenValueIsInvalid(string name, string value, string setting) =>
         AssertRejectedAsync(() => Load("", "", new() { [name] = value }), setting);
 
@@ -92,7 +93,9 @@ public sealed class RestSecurityTests : IDisposable
             ["PATRONI_CONFIGURATION"] = "restapi: {listen: '0.0.0.0:8008'}",
             ["PATRONI_RESTAPI_ALLOWLIST"] = "10.0.0.1",
         };
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(null, environment));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            LocalConfiguration.Load(null, environment, AgentSchema.Local)
+        );
         Assert.Equal("restapi.allowlist", error.Setting);
     }
 
@@ -164,10 +167,10 @@ public sealed class RestSecurityTests : IDisposable
             name: a
             scope: demo
             etcd3: {host: '127.0.0.1:1'}
-            postgresql: {listen: '127.0.0.1:0', data_dir: /nowhere}
+            postgresql: {listen: '127.0.0.1:5432', data_dir: /nowhere}
             restapi: {listen: '127.0.0.1:0', {{restapi}}}
             {{extraYaml}}
             """;
-        return LocalConfiguration.Load(_directory.WriteFile("haagent.yml", yaml), environment ?? []);
+        return LocalConfiguration.Load(_directory.WriteFile("haagent.yml", yaml), environment ?? [], AgentSchema.Local);
     }
 }

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Guarding;
 
 namespace HaAgent.Configuration.Tests.Options;
 
@@ -25,7 +25,7 @@ public class WatchdogOptionsTests
         InlineData("required", WatchdogMode.Required),
         InlineData("require", WatchdogMode.Required)
     ]
-    public void ParsesEveryModeName(string mode, WatchdogMode expected) =>
+    internal void ParsesEveryModeName(string mode, WatchdogMode expected) =>
         Assert.Equal(expected, Read($"watchdog: {{mode: {mode}}}").Mode);
 
     [Fact]

@@ -3,9 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Formats;
+using HaAgent.ProcessOptions;
+using HaAgent.Setup.Validation;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Configuration.Tests.Validation;
@@ -125,7 +126,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
     )]
     [InlineData("postgresql: {pg_ctl_timeout: -1}", "postgresql.pg_ctl_timeout -1 didn't pass validation: Wrong value")]
     [InlineData("postgresql: {use_pg_rewind: maybe}", "postgresql.use_pg_rewind maybe is not a boolean")]
-    [InlineData("postgresql: {callbacks: on_start.sh}", "postgresql.callbacks on_start.sh is not a dictionary")]
+    [InlineData("postgresql: {callbacks: on_start.sh}", "postgresql.callbacks (a string) is not a dictionary")]
     [InlineData(
         "postgresql: {callbacks: {on_stop: \"sh -c 'open\"}}",
         "postgresql.callbacks.on_stop = '(a command)': cannot be split into arguments: the quote ' is not closed."
@@ -264,7 +265,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
         Assert.Equal(
             "log:\n  mode: 420\nname: a\nscope: s\n",
             ConfigurationValidator.ToYaml(
-                LocalConfiguration.Load(path, TestVariables.Create(("PATRONI_LOG_MODE", "0644")))
+                LocalConfiguration.Load(path, TestVariables.Create(("PATRONI_LOG_MODE", "0644")), AgentSchema.Local)
             )
         );
     }
@@ -292,7 +293,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
         MergePatch.Apply(root, Yaml11.Parse(change, "change") as JsonObject ?? []);
         var path = _directory.WriteFile("x.yml", Yaml11Writer.WriteBlock(root));
         return ConfigurationValidator.ValidateAsync(
-            LocalConfiguration.Load(path, TestVariables.Empty),
+            LocalConfiguration.Load(path, TestVariables.Empty, AgentSchema.Local),
             BinDirectory,
             ignoreListenPort,
             TestContext.Current.CancellationToken

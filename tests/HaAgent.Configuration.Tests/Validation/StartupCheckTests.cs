@@ -3,10 +3,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.ProcessOptions;
+using HaAgent.Setup.Validation;
 
 namespace HaAgent.Configuration.Tests.Validation;
 
@@ -16,8 +17,8 @@ namespace HaAgent.Configuration.Tests.Validation;
 /// </summary>
 public sealed class StartupCheckTests : IDisposable
 {
-    /// <summary>Longer than a DNS label can be, so the resolver rejects it without using the network.</summary>
-    private const string UnknownHost = "no-such-host-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
+    /// <summary>RFC 6761 reserves this top-level domain for names that do not exist.</summary>
+    private const string UnknownHost = "no-such-host.invalid";
 
     private readonly TempConfigDirectory _directory = new();
     private readonly int _restPort = FreePort.Find();
@@ -33,7 +34,7 @@ public sealed class StartupCheckTests : IDisposable
     [InlineData("scope: ''", "scope: is not set. Specify the cluster name, which must be the same on all nodes.")]
     [InlineData(
         "scope: [a]",
-        "scope = '['a']': expected a string. Specify the cluster name, which must be the same on all nodes."
+        "scope = '['a']': must be a string. If it begins with a bracket or a brace, put it in quotes."
     )]
     [InlineData("restapi: {listen: null}", "Can not find \"restapi.listen\" config")]
     [InlineData(
@@ -54,7 +55,7 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "restapi: {connect_address: db1}",
-        "restapi.connect_address = 'db1': expected <HOST>:<PORT> with a port from 0 to 65535."
+        "restapi.connect_address = 'db1': must be HOST:PORT (with a port from 0 to 65535)."
     )]
     [InlineData(
         "restapi: {connect_address: '" + UnknownHost + ":8008'}",
@@ -71,7 +72,7 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "postgresql: {listen: 'a:b'}",
-        "postgresql.listen = 'a:b': expected <HOST>:<PORT> with a port from 0 to 65535."
+        "postgresql.listen = 'a:b': must be HOST:PORT or HOST,HOST:PORT (with a port from 1 to 65535)."
     )]
     [InlineData(
         "postgresql: {listen: '127.0.0.1," + UnknownHost + ":5432'}",
@@ -92,14 +93,20 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "consul: {host: 'http://127.0.0.1:8500'}",
-        "consul.host: is a URL. Write host:port, or use consul.url."
+        "consul.host = 'http://127.0.0.1:8500': is a URL. Write host:port, or use url."
     )]
     [InlineData("etcd3: {hosts: null}", "etcd3: contains no address. Set one of hosts, host, url, proxy or srv.")]
-    [InlineData("etcd3: {hosts: ['a:b']}", "etcd3.hosts = 'a:b': expected <HOST>:<PORT> with a port from 1 to 65535.")]
-    [InlineData("etcd3: {url: 'ftp://user:secret@h'}", "etcd3.url: expected a URL such as http://10.0.0.1:2379.")]
+    [InlineData(
+        "etcd3: {hosts: ['a:b']}",
+        "etcd3.hosts = 'a:b': must be HOST or HOST:PORT (with an IPv6 address in brackets)."
+    )]
+    [InlineData(
+        "etcd3: {url: 'ftp://user:secret@h'}",
+        "etcd3.url = '(a string)': must be a URL, such as http://host:2379 or https://host:2379."
+    )]
     [InlineData(
         "etcd3: {url: 'http://user:secret@" + UnknownHost + ":2379'}",
-        "etcd3.url: the host "
+        "etcd3.url = '(a string)': the host "
             + UnknownHost
             + " does not exist: its name cannot be resolved. Correct it, or add it to DNS or /etc/hosts."
     )]
@@ -114,19 +121,11 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "bootstrap: {dcs: {ttl: soon}}",
-        "bootstrap.dcs.ttl = 'soon': must be a positive whole number of seconds."
-    )]
-    [InlineData(
-        "bootstrap: {dcs: {loop_wait: -1}}",
-        "bootstrap.dcs.loop_wait = '-1': must be a positive whole number of seconds."
-    )]
-    [InlineData(
-        "bootstrap: {dcs: {retry_timeout: 10.5}}",
-        "bootstrap.dcs.retry_timeout = '10.5': must be a positive whole number of seconds."
+        "bootstrap.dcs.ttl = 'soon': must be a whole number of seconds from 5 to 86400."
     )]
     [InlineData(
         "bootstrap: {dcs: {retry_timeout: yes}}",
-        "bootstrap.dcs.retry_timeout = 'True': must be a positive whole number of seconds."
+        "bootstrap.dcs.retry_timeout = 'true': must be a whole number of seconds from 1 to 86400."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
@@ -138,9 +137,10 @@ public sealed class StartupCheckTests : IDisposable
         Assert.Equal(message, error.Message);
     }
 
-    [Fact]
-    public async Task AcceptsTimingSettingsThatAreAdjustedLater() =>
-        Assert.Empty(await CheckAsync("bootstrap: {dcs: {ttl: 5, loop_wait: 100, retry_timeout: 1}}"));
+    [Theory]
+    [InlineData("bootstrap: {dcs: {ttl: 5, loop_wait: 100, retry_timeout: 1}}")]
+    [InlineData("bootstrap: {dcs: {loop_wait: -1, retry_timeout: 10.5}}")]
+    public async Task AcceptsTimingSettingsThatAreAdjustedLater(string yaml) => Assert.Empty(await CheckAsync(yaml));
 
     [Fact]
     public async Task ReportsPort_WhenAnotherProcessUsesIt()
@@ -229,7 +229,7 @@ public sealed class StartupCheckTests : IDisposable
         MergePatch.Apply(root, Yaml11.Parse(change, "change") as JsonObject ?? []);
         var path = _directory.WriteFile("x.yml", Yaml11Writer.WriteBlock(root));
         return StartupCheck.RunAsync(
-            LocalConfiguration.Load(path, TestVariables.Empty),
+            LocalConfiguration.Load(path, TestVariables.Empty, AgentSchema.Local),
             TestContext.Current.CancellationToken
         );
     }

@@ -11,7 +11,7 @@ public class BeforeStopScriptTests
 {
     private static readonly HaSettings SettingsWithScript = HaSettings.Default with
     {
-        Commands = OperatorCommands.Read(new JsonObject { ["before_stop"] = "drain" }, null, []),
+        Commands = OperatorCommands.Read(new JsonObject { ["before_stop"] = "drain" }),
     };
 
     private readonly FakeStoppingServer _server = new(TimeSpan.FromSeconds(1));

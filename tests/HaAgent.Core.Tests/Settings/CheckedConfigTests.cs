@@ -44,7 +44,7 @@ public class CheckedConfigTests
     [InlineData("""{"x":["\ud800"]}""", "x: must be valid Unicode")]
     [InlineData("""{"postgresql":{"parameters":["secret"]}}""", "postgresql.parameters = '(a list)': must be a map")]
     [InlineData("""{"postgresql":{"parameters":{"wal_level":"foo"}}}""", "postgresql.parameters.wal_level = 'foo'")]
-    [InlineData("""{"postgresql":{"pre_promote":"a 'secret"}}""", "postgresql.pre_promote = '(hidden)': must be")]
+    [InlineData("""{"postgresql":{"pre_promote":"a 'secret"}}""", "postgresql.pre_promote = '(hidden)': cannot be")]
     public void NamesKeyValueAndRequirement_WhenASettingIsInvalid(string json, string start) =>
         Assert.StartsWith(start, Assert.Single(Check(json).Invalid).Message, StringComparison.Ordinal);
 

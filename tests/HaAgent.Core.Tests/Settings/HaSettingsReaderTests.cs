@@ -148,7 +148,7 @@ public class HaSettingsReaderTests
     [InlineData("""{"ttl":"soon"}""", "ttl = 'soon'"), InlineData("""{"loop_wait":"10s"}""", "loop_wait = '10s'")]
     [InlineData("""{"retry_timeout":[]}""", "retry_timeout = '[]'"), InlineData("""{"ttl":true}""", "ttl = 'True'")]
     [
-        InlineData("""{"ttl":null}""", "ttl = 'None'"),
+        InlineData("""{"ttl":null}""", "ttl: must be"),
         InlineData("""{"ttl":1e300}""", "ttl = '1e+300'"),
         InlineData("""{"ttl":"1.5"}""", "ttl = '1.5'")
     ]

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Core.Tests.Settings;
 
@@ -13,10 +14,10 @@ public class OperatorCommandsTests
         {
             ["callbacks"] = new JsonObject { ["on_start"] = "/opt/it 'two words' \"a\\\"b\"", ["on_stop"] = "" },
         };
-        var commands = Read(stored, local).Settings.Commands;
+        var commands = Read(stored, local).Commands;
         Assert.Equal(["/opt/it", "two words", "a\"b"], commands.GetCallback(CallbackKind.OnStart));
         Assert.Empty(commands.GetCallback(CallbackKind.OnStop));
-        Assert.Equal(["stored"], Read(stored, null).Settings.Commands.GetCallback(CallbackKind.OnStop));
+        Assert.Equal(["stored"], Read(stored, null).Commands.GetCallback(CallbackKind.OnStop));
     }
 
     [Theory]
@@ -41,32 +42,28 @@ public class OperatorCommandsTests
     [Fact]
     public void DisablesOnlyMalformedCommand_InDynamicConfiguration()
     {
-        var read = Read(
+        var settings = Read(
             """{"pause":true,"postgresql":{"callbacks":{"on_start":"echo it's secret","on_stop":"stored"}}}""",
             null
         );
-        Assert.True(read.Settings.Pause);
-        Assert.Empty(read.Settings.Commands.GetCallback(CallbackKind.OnStart));
-        Assert.Equal(["stored"], read.Settings.Commands.GetCallback(CallbackKind.OnStop));
-        var notice = Assert.Single(read.Notices);
-        Assert.StartsWith(
-            "postgresql.callbacks.on_start = '(a command)': cannot be split into arguments: "
-                + "the quote ' is not closed. The command will not run",
-            notice,
-            StringComparison.Ordinal
+        Assert.True(settings.Pause);
+        Assert.Empty(settings.Commands.GetCallback(CallbackKind.OnStart));
+        Assert.Equal(["stored"], settings.Commands.GetCallback(CallbackKind.OnStop));
+        Assert.Equal(
+            "postgresql.callbacks.on_start = '(hidden)': cannot be split into arguments: the quote ' is not closed.",
+            Assert.Single(settings.InvalidSettings).Message
         );
-        Assert.DoesNotContain("secret", notice, StringComparison.Ordinal);
     }
 
     [Fact]
     public void BlocksPromotion_WhenPrePromoteIsMalformed()
     {
-        var settings = Read("""{"postgresql":{"pre_promote":"may 'lead","before_stop":"may 'stop"}}""", null).Settings;
+        var settings = Read("""{"postgresql":{"pre_promote":"may 'lead","before_stop":"may 'stop"}}""", null);
         Assert.Equal(
-            ("postgresql.pre_promote", true),
+            ("the invalid postgresql.pre_promote", true),
             (Assert.Single(settings.Unsupported).Name, settings.Unsupported[0].EndangersCommits)
         );
-        Assert.Empty(Read("""{"postgresql":{"pre_promote":"may lead"}}""", null).Settings.Unsupported);
+        Assert.Empty(Read("""{"postgresql":{"pre_promote":"may lead"}}""", null).Unsupported);
     }
 
     [Theory]
@@ -87,8 +84,10 @@ public class OperatorCommandsTests
         );
     }
 
-    private static HaSettingsResult.Accepted Read(string stored, JsonObject? postgresql) =>
-        Assert.IsType<HaSettingsResult.Accepted>(
-            HaSettingsReader.Read(JsonNode.Parse(stored)!.AsObject(), new(postgresql, null, HasBootstrap: false))
-        );
+    private static HaSettings Read(string stored, JsonObject? postgresql)
+    {
+        var config = CheckedConfig.Validate(JsonNode.Parse(stored)!.AsObject());
+        var read = HaSettingsReader.Read(config.Document, new(postgresql, null, HasBootstrap: false));
+        return config.ApplyTo(Assert.IsType<HaSettingsResult.Accepted>(read).Settings, hasLastGood: false);
+    }
 }

@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Events;
 using HaAgent.Model.Events;
 using HaAgent.Model.Settings;
+using HaAgent.ProcessOptions;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
@@ -149,7 +149,9 @@ public class WebhookSenderTests
             file,
             $"haagent: {{webhooks: [{{url: 'https://a'}}, {{url: 'https://b', secret_file: {secret}}}]}}"
         );
-        var options = EventOptions.Read(LocalConfiguration.Load(file, new Dictionary<string, string>()).Root);
+        var options = EventOptions.Read(
+            LocalConfiguration.Load(file, new Dictionary<string, string>(), AgentSchema.Local).Root
+        );
         Assert.Equal("key"u8.ToArray(), options.Webhooks[1].SigningKey);
     }
 

@@ -1,4 +1,5 @@
 using HaAgent.Configuration.Local;
+using HaAgent.Guarding;
 using HaAgent.Model.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Testing;
@@ -15,7 +16,7 @@ public class GuardSettingTests
     [InlineData("haagent: {guard: 'on'}", null, true)]
     [InlineData("haagent: {guard: on}", "off", false)]
     public void IsOn_UnlessFileOrEnvironmentTurnsItOff(string section, string? variable, bool isOn) =>
-        Assert.Equal(isOn, Load(section, variable).IsGuardEnabled);
+        Assert.Equal(isOn, Load(section, variable));
 
     [Fact]
     public void IsRejected_WhenNeitherOnNorOff()
@@ -24,7 +25,7 @@ public class GuardSettingTests
         Assert.Equal("haagent.guard = 'sometimes': must be on or off.", error.Message);
     }
 
-    private static AgentOptions Load(string section, string? variable)
+    private static bool Load(string section, string? variable)
     {
         using var directory = TempDirectory.Create("guard");
         var file = Path.Join(directory.Path, "haagent.yml");
@@ -45,6 +46,6 @@ public class GuardSettingTests
             environment["HAAGENT_GUARD"] = variable;
         }
 
-        return AgentOptions.Load(LocalConfiguration.Load(file, environment), environment);
+        return FencingSchema.IsGuardEnabled.Read(LocalConfiguration.Load(file, environment, AgentSchema.Local).Root);
     }
 }

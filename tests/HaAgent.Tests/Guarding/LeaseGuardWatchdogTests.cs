@@ -79,7 +79,8 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
         );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _directory.Path };
         return LeaseGuard.Open(
-            AgentOptions.Load(LocalConfiguration.Load(file, environment), environment),
+            LocalConfiguration.Load(file, environment, AgentSchema.Local).Root,
+            _directory.Path,
             () => Ttl,
             BoottimeTimeProvider.Instance,
             NullLogger.Instance

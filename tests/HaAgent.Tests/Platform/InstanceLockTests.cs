@@ -73,7 +73,7 @@ public class InstanceLockTests
             """
         );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = directory.Path };
-        var options = AgentOptions.Load(LocalConfiguration.Load(file, environment), environment);
+        var options = AgentOptions.Load(LocalConfiguration.Load(file, environment, AgentSchema.Local), environment);
         using var log = new BlockableSink().CreateLog(options.Log);
 
         // Invalid settings are rejected earlier, so cause an I/O error in the first step of opening PostgreSQL.

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -72,9 +71,9 @@ public class FloatingAddressTests
     }
 
     [Theory]
-    [InlineData("'10.0.0.100'", "haagent.floating_ip = '10.0.0.100': must be a section")]
-    [InlineData("{'interface': 'eth0'}", "haagent.floating_ip.address: is missing")]
-    [InlineData("{'address': '10.0.0.100'}", "haagent.floating_ip.interface: must be the name")]
+    [InlineData("'10.0.0.100'", "haagent.floating_ip = '(a string)': must be a mapping")]
+    [InlineData("{'interface': 'eth0'}", "haagent.floating_ip.address: is not set")]
+    [InlineData("{'address': '10.0.0.100'}", "haagent.floating_ip.interface: is not set")]
     [InlineData("{'address': '10.0.0.100', 'interface': 'eth0:1'}", "interface = 'eth0:1': must be the name")]
     [InlineData("{'address': '10.0.100'}", "address = '10.0.100': must be an IP address")]
     [InlineData("{'address': '10.0.0.100/33'}", "must be an IP address")]

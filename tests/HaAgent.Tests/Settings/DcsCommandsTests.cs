@@ -146,7 +146,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
     {
         Write(otherSections, restapi: "");
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _directory.GetFilePath("run") };
-        var local = LocalConfiguration.Load(_directory.GetFilePath("haagent.yml"), environment);
+        var local = LocalConfiguration.Load(_directory.GetFilePath("haagent.yml"), environment, AgentSchema.Local);
         return new SettingsSource(AgentOptions.Load(local, environment), _log) { Listener = this };
     }
 

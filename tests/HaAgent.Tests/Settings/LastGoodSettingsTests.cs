@@ -125,6 +125,9 @@ public sealed class LastGoodSettingsTests : IDisposable
             """
         );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _directory.Path };
-        return new SettingsSource(AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), _log);
+        return new SettingsSource(
+            AgentOptions.Load(LocalConfiguration.Load(file, environment, AgentSchema.Local), environment),
+            _log
+        );
     }
 }

@@ -69,7 +69,7 @@ public sealed class SettingsReloadTests : IDisposable
         await ReloadAsync(settings);
 
         Assert.Equal(
-            ["name", "scope", "postgresql.data_dir", "etcd3.host"],
+            ["scope", "name", "etcd3.host", "postgresql.data_dir"],
             log.GetLines(LogLevel.Warning).Select(line => line.Split(" has changed, ")[0])
         );
         Assert.Contains("The local configuration has been reloaded", log.GetLines(LogLevel.Information));
@@ -80,7 +80,7 @@ public sealed class SettingsReloadTests : IDisposable
     {
         var reloaded = new JsonObject { ["haagent"] = new JsonObject { ["run_dir"] = "/elsewhere" } };
 
-        Assert.Equal(["haagent.run_dir"], StartupOnlySettings.FindChanged(atStartup: [], reloaded));
+        Assert.Equal(["haagent.run_dir"], AgentSchema.Local.FindStartupOnlyChanges(atStartup: [], reloaded));
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public sealed class SettingsReloadTests : IDisposable
     {
         Write(yaml);
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _directory.Path };
-        var local = LocalConfiguration.Load(_directory.GetFilePath("haagent.yml"), environment);
+        var local = LocalConfiguration.Load(_directory.GetFilePath("haagent.yml"), environment, AgentSchema.Local);
         return new SettingsSource(AgentOptions.Load(local, environment), log ?? NullLogger.Instance)
         {
             Listener = _listener,

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Logging;
 using HaAgent.Model.Formats;
@@ -9,6 +8,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Settings;
 using HaAgent.Setup;
+using HaAgent.Setup.Validation;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -82,7 +82,7 @@ internal sealed class ConfigurationHarness : IDisposable
     public Task<string> ValidateAsync() =>
         CaptureErrorAsync(async () =>
         {
-            var local = LocalConfiguration.Load(File, Environment);
+            var local = LocalConfiguration.Load(File, Environment, AgentSchema.Local);
             var lines = await ConfigurationValidator.ValidateAsync(local, "", ignoreListenPort: true, TestToken);
             var dryRun = await StartupDryRun.RunAsync(local, lines, ignoreListenPort: true, TestToken);
             Warnings = string.Join('\n', dryRun.Warnings);
@@ -93,7 +93,7 @@ internal sealed class ConfigurationHarness : IDisposable
     public Task<string> StartAsync() =>
         CaptureErrorAsync(async () =>
         {
-            _ = await StartupCheck.RunAsync(LocalConfiguration.Load(File, Environment), TestToken);
+            _ = await StartupCheck.RunAsync(LocalConfiguration.Load(File, Environment, AgentSchema.Local), TestToken);
             Apply(Load());
             return "";
         });
@@ -107,7 +107,8 @@ internal sealed class ConfigurationHarness : IDisposable
             return Task.FromResult("");
         });
 
-    public AgentOptions Load() => AgentOptions.Load(LocalConfiguration.Load(File, Environment), Environment);
+    public AgentOptions Load() =>
+        AgentOptions.Load(LocalConfiguration.Load(File, Environment, AgentSchema.Local), Environment);
 
     private static JsonObject Parse(string yaml) => Yaml11.Parse(yaml, "test")!.AsObject();
 

@@ -16,6 +16,8 @@ public sealed class InvalidConfigurationTests : IDisposable
 
     [Theory]
     [InlineData("{}")]
+    [InlineData("postgresql: {pre_promote: ' ', recovery_conf: [], unused: {command: \"'\"}}")]
+    [InlineData("{etcd3: null, consul: {url: 'http://127.0.0.1:1', host: 'a b', service_check_interval: 5}}")]
     [InlineData("postgresql: {callbacks: {}, pg_hba: \"a\\nb\", pg_ctl_timeout: '60'}")]
     [InlineData("postgresql: {parameters: {shared_preload_libraries: [a, b]}}")]
     [InlineData("postgresql: {authentication: {replication: {network: 10.0.0.0/8, sslcompression: 1}}}")]

@@ -2,6 +2,7 @@ using System.Text;
 using CsCheck;
 using HaAgent.Configuration.Generating;
 using HaAgent.Model.Settings;
+using HaAgent.ProcessOptions;
 
 namespace HaAgent.Tests.Setup;
 
@@ -130,7 +131,7 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
 
     private void Generate()
     {
-        var root = ConfigurationTemplate.Create("127.0.0.1", [], _harness.Environment);
+        var root = ConfigurationTemplate.Create("127.0.0.1", [], _harness.Environment, AgentSchema.Local);
         ConfigurationTemplate.AddSampleSettings(root, "");
         _ = ConfigurationRenderer.Render(root);
     }

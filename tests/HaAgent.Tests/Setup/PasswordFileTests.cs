@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Validation;
+using HaAgent.ProcessOptions;
+using HaAgent.Setup.Validation;
 
 namespace HaAgent.Tests.Setup;
 
@@ -36,7 +37,7 @@ public sealed class PasswordFileTests : IDisposable
         };
         foreach (var environment in new[] { byFile, byCredential })
         {
-            var local = LocalConfiguration.Load(_harness.File, environment);
+            var local = LocalConfiguration.Load(_harness.File, environment, AgentSchema.Local);
             Assert.Equal(Secret, local.GetText(setting));
             Assert.Null(local.GetNode(setting + "_file") ?? local.GetNode(setting + "_credential"));
             Assert.DoesNotContain("#1", ConfigurationValidator.ToYaml(local), StringComparison.Ordinal);
@@ -96,9 +97,9 @@ public sealed class PasswordFileTests : IDisposable
     public void GeneratesNoPasswordPlaceholder_WhenPasswordFileIsSet()
     {
         _harness.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
-        var user = ConfigurationTemplate.Create("localhost", [], _harness.Environment)["postgresql"]![
-            "authentication"
-        ]!;
+        var user = ConfigurationTemplate.Create("localhost", [], _harness.Environment, AgentSchema.Local)[
+            "postgresql"
+        ]!["authentication"]!;
         Assert.Equal(["username", "password_file"], user["superuser"]!.AsObject().Select(pair => pair.Key));
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Formats;
+using HaAgent.ProcessOptions;
 using HaAgent.Setup;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
@@ -66,7 +67,7 @@ public sealed class StartupDryRunTests : IDisposable
     )]
     [InlineData(
         """{ "haagent": { "diverged_wal": { "max_age": "soon" } } }""",
-        "haagent.diverged_wal.max_age = 'soon': must be from 1min"
+        "haagent.diverged_wal.max_age = 'soon': must be a time from 60"
     )]
     [InlineData(
         """{ "postgresql": { "config_dir": "/nowhere/etc" } }""",
@@ -98,7 +99,7 @@ public sealed class StartupDryRunTests : IDisposable
     )]
     [InlineData(
         """{ "postgresql": { "authentication": { "superuser": { "sslmode": "sometimes" } } } }""",
-        "postgresql.authentication.superuser.sslmode = 'sometimes': is not one of"
+        "postgresql.authentication.superuser.sslmode = 'sometimes': must be disable, allow,"
     )]
     [InlineData(
         """{ "bootstrap": { "initdb": ["pgdata"] } }""",
@@ -121,7 +122,7 @@ public sealed class StartupDryRunTests : IDisposable
     [InlineData("""{ "haagent": { "guard": "perhaps" } }""", "haagent.guard = 'perhaps': must be on or off.")]
     [InlineData(
         """{ "haagent": { "script_timeout": "soon" } }""",
-        "haagent.script_timeout = 'soon': must be a number of seconds above 0."
+        "haagent.script_timeout = 'soon': must be a time from 1 to 999999 seconds"
     )]
     public async Task ReportsSettingThatWouldPreventStart(string change, string expected) =>
         Assert.StartsWith(expected, Assert.Single(await FindProblemsAsync(change)), StringComparison.Ordinal);
@@ -247,7 +248,7 @@ public sealed class StartupDryRunTests : IDisposable
         MergePatch.Apply(root, JsonNode.Parse(change)!.AsObject());
         var file = Path.Combine(_directory.Path, "a.yml");
         File.WriteAllText(file, root.ToJsonString()); // JSON is valid YAML.
-        var local = LocalConfiguration.Load(file, new Dictionary<string, string>());
+        var local = LocalConfiguration.Load(file, new Dictionary<string, string>(), AgentSchema.Local);
         return StartupDryRun.RunAsync(local, reported, ignoreListenPort: true, TestContext.Current.CancellationToken);
     }
 }

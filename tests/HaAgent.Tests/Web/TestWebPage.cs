@@ -9,6 +9,7 @@ using HaAgent.Runtime.Ports;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using HaAgent.Web;
+using HaAgent.Web.Hosting;
 using HaAgent.Web.Monitoring;
 using Microsoft.Extensions.Logging;
 

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Dcs.Etcd.Options;
 
@@ -69,9 +72,155 @@ public sealed class EtcdOptions
         string? @namespace,
         string memberName,
         string sectionName = "etcd3"
-    ) =>
-        new EtcdOptionsReader(section, sectionName).Read(
-            new DcsKeys(string.IsNullOrEmpty(@namespace) ? "service" : @namespace, scope),
-            new NodeName(memberName)
-        );
+    )
+    {
+        var values = new SettingValues(section, sectionName);
+        var (source, endpoints) = ReadEndpoints(values);
+        DcsSchema.RejectUnusedTls(values, EtcdSchema.Protocol, endpoints[0]);
+
+        // With SRV discovery, the DNS records determine later whether TLS is used, so always create the TLS options.
+        var mayUseTls = endpoints[0].Scheme is "https" or SrvScheme;
+        return new EtcdOptions
+        {
+            Endpoints = [.. endpoints.Select(url => new UriBuilder(url.Scheme, url.Host, url.Port).Uri)],
+            DiscoverMembers = !EtcdSchema.UseProxies.Read(values) && source != EtcdSchema.Proxy,
+            SrvSuffix = EtcdSchema.SrvSuffix.Read(values),
+            SectionName = sectionName,
+            RequiresTls =
+                endpoints[0].Scheme == Uri.UriSchemeHttps
+                || EtcdSchema.Protocol.Read(values) == Uri.UriSchemeHttps
+                || (mayUseTls && DcsSchema.FindTlsFile(values) is not null),
+            Keys = new DcsKeys(string.IsNullOrEmpty(@namespace) ? "service" : @namespace, scope),
+            Self = new NodeName(memberName),
+            User = ReadUser(values, endpoints[0]),
+            Tls = mayUseTls ? new DcsTls(values) : null,
+        };
+    }
+
+    /// <summary>Returns the endpoints and the setting that gives them. The order of precedence is Patroni's.</summary>
+    internal static (Setting Source, Uri[] Urls) ReadEndpoints(SettingValues section)
+    {
+        foreach (var setting in new[] { EtcdSchema.Proxy, EtcdSchema.Url })
+        {
+            if (setting.Read(section) is { } url)
+            {
+                return (setting, [url]);
+            }
+        }
+
+        if (EtcdSchema.Hosts.Read(section) is { } hosts)
+        {
+            return hosts.Length > 0
+                ? (EtcdSchema.Hosts, [.. hosts.Select(ToUrl)])
+                : throw EtcdSchema.Hosts.CreateError(section, "is empty. Specify at least one host:port.");
+        }
+
+        if (EtcdSchema.Host.Read(section) is { } host)
+        {
+            return (EtcdSchema.Host, [ToUrl(host)]);
+        }
+
+        return EtcdSchema.Srv.Read(section) is { } domain
+            ? (EtcdSchema.Srv, [new UriBuilder(SrvScheme, domain.TrimEnd('.')).Uri])
+            : throw new ConfigurationException(
+                section.Path,
+                value: null,
+                "contains no address. Set one of hosts, host, url, proxy or srv."
+            );
+
+        Uri ToUrl(string address) =>
+            DcsSchema.ToUrl(EtcdSchema.Protocol.Read(section), address, EtcdSchema.Port.Read(section)!.Value).Uri;
+    }
+
+    private static EtcdUser? ReadUser(SettingValues section, Uri url)
+    {
+        var inUrl = url.UserInfo is "" or [':', ..] ? [] : url.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString);
+        if ((EtcdSchema.Username.Read(section) ?? inUrl.FirstOrDefault()) is not { } name)
+        {
+            return null;
+        }
+
+        return (EtcdSchema.Password.Read(section) ?? inUrl.ElementAtOrDefault(1)) is { } password
+            ? new EtcdUser(name, password)
+            : throw EtcdSchema.Password.CreateError(section, "is required when username is set.");
+    }
+}
+
+/// <summary>Declares the sections <c>etcd3</c> and <c>etcd</c>.</summary>
+internal static class EtcdSchema
+{
+    private const int DefaultPort = 2379;
+
+    private static readonly SettingType<string[]> HostList = ListOf(DcsSchema.Address, skipsEmpty: true) with
+    {
+        Lint = LintListOrString,
+    };
+
+    /// <summary>
+    /// The section must have an address. If it has several, the first of <c>proxy</c>, <c>url</c>, <c>hosts</c>,
+    /// <c>host</c> and <c>srv</c> applies. A section named
+    /// <see href="docs/etcd.md#the-etcd-section-and-the-v2-api"><c>etcd</c></see> has the same keys, and its variables
+    /// begin with <c>PATRONI_ETCD_</c>.
+    /// </summary>
+    public static readonly SettingSection Section = new("etcd3") { Traits = DcsSchema.Traits, FindWarnings = Warn };
+
+    /// <summary>Some or all of the etcd members. The agent discovers the others.</summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<string[]?> Hosts = Section.Optional("hosts", HostList, AtStartup);
+
+    /// <summary>One etcd member.</summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<string?> Host = Section.Optional("host", DcsSchema.Address, AtStartup);
+
+    /// <summary>The port for the entries of <c>hosts</c> and <c>host</c> that have none.</summary>
+    public static readonly Setting<int?> Port = Section.Add("port", PortNumber, DefaultPort, AtStartup);
+
+    /// <summary>One etcd member, such as <c>https://10.0.0.1:2379</c>.</summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<Uri?> Url = Section.Optional("url", DcsSchema.Url(DefaultPort), AtStartup);
+
+    /// <summary>A proxy in front of etcd. The agent connects to no other address.</summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<Uri?> Proxy = Section.Optional("proxy", DcsSchema.Url(DefaultPort), AtStartup);
+
+    /// <summary>The configured addresses are proxies, so the agent does not discover other members.</summary>
+    public static readonly Setting<bool> UseProxies = Section.Add("use_proxies", Flag, false, AtStartup);
+
+    /// <summary>
+    /// The domain whose <see href="docs/etcd.md#discover-etcd-through-dns">SRV records</see> list the etcd members.
+    /// </summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<string?> Srv = Section
+        .Optional(
+            "srv",
+            Text.Named("a domain, such as example.org").Where(name => Uri.CheckHostName(name) == UriHostNameType.Dns),
+            AtStartup
+        )
+        .WithOlderKeys("discovery_srv", "srv_domain");
+
+    /// <summary>A suffix for the service names in the SRV lookup.</summary>
+    public static readonly Setting<string?> SrvSuffix = Section.Optional("srv_suffix", Text, AtStartup);
+
+    /// <summary>Whether connections to <c>hosts</c> and <c>host</c> use TLS.</summary>
+    /// <value><c>http</c></value>
+    public static readonly Setting<string?> Protocol = Section
+        .Optional("protocol", DcsSchema.Scheme, AtStartup)
+        .WithSynonyms("scheme")
+        .Protects(DcsSchema.SchemeProtection);
+
+    /// <summary>The etcd user.</summary>
+    public static readonly Setting<string?> Username = Section.Optional("username", Text);
+
+    /// <summary>
+    /// The password of that user. It can be <see href="docs/etcd.md#change-the-etcd-user-or-password">changed without
+    /// an outage</see>.
+    /// </summary>
+    public static readonly Setting<string?> Password = Section.Optional("password", Secret).WithPrerequisite(Username);
+
+    /// <summary>Only Patroni uses it, for the JSON gateway of etcd.</summary>
+    /// <value>ignored</value>
+    public static readonly Setting VersionPrefix = Section.Optional("version_prefix", Text, NoVariable);
+
+    private static IEnumerable<string> Warn(SettingValues section) =>
+        DcsSchema.WarnAboutUnusedTls(section, Url.ReadOrDefault(section)?.Scheme ?? Protocol.ReadOrDefault(section));
 }

@@ -34,7 +34,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     )
     {
         var checker = new ConfigChecker(catalog);
-        var repaired = checker.RepairSection(document, lastGood, DynamicSchema.GetRootConstraint, []);
+        var repaired = checker.RepairSection(document, lastGood, ClusterSchema.Dynamic, []);
         return new CheckedConfig(repaired, [.. checker.Invalid]) { Warnings = [.. checker.Warnings] };
     }
 
@@ -67,28 +67,23 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         };
     }
 
-    private static bool IsCritical(InvalidSetting setting) =>
-        !setting.IsBelowMinimum
-        && setting.Path
-            is [
-                    "synchronous_mode"
-                    or "synchronous_mode_strict"
-                    or "synchronous_node_count"
-                    or "pause"
-                    or "failsafe_mode",
-                ]
-                or ["haagent"]
-                or ["haagent", FailoverProfile.Key]
-                or ["standby_cluster", ..]
-                or ["postgresql"]
-                or ["postgresql", "pre_promote"];
+    private static bool IsCritical(InvalidSetting setting)
+    {
+        var topLevel = ClusterSchema.Dynamic.FindChild(setting.Path[0]);
+        var discarded =
+            topLevel?.Setting.Has(SettingTraits.Atomic) == true ? topLevel : ClusterSchema.Dynamic.Find(setting.Path);
+        return !setting.IsBelowMinimum && discarded is not null && ContainsCritical(discarded);
+    }
+
+    private static bool ContainsCritical(SettingSchema schema) =>
+        schema.Setting.Has(SettingTraits.Critical) || schema.Children.Values.Any(ContainsCritical);
 
     // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
     private static IgnoredSlot? GetIgnoredSlotPattern(InvalidSetting setting) =>
         setting.Path switch
         {
-            [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => IgnoredSlot.Any,
-            [var key, var name] when DynamicSchema.IsSlotSection(key) => new IgnoredSlot(name),
+            [var key] when key == SlotSchema.Ignored.Key || SlotSchema.IsSlotSection(key) => IgnoredSlot.Any,
+            [var key, var name] when SlotSchema.IsSlotSection(key) => new IgnoredSlot(name),
             _ => null,
         };
 
@@ -110,20 +105,19 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         public JsonObject RepairSection(
             JsonObject section,
             JsonObject? lastGood,
-            Func<string, SettingConstraint> getConstraint,
+            SettingSchema schema,
             ImmutableArray<string> parent
         )
         {
             var repaired = new JsonObject();
             foreach (var (name, value) in section)
             {
-                var (constraint, path) = (getConstraint(name), parent.Add(name));
-                var previous = Find(lastGood, name, constraint.IsParameter);
-                if (TryAccept(value, previous, constraint, path, out var accepted))
-                {
-                    repaired[name] = accepted;
-                }
-                else if (previous is not null && IsStillValid(previous, constraint, path, out accepted))
+                var (child, path) = (schema.FindChild(name, value), parent.Add(name));
+                var previous = Find(lastGood, name, child?.Setting.Has(SettingTraits.ServerParameter) == true);
+                if (
+                    TryAccept(value, previous, child, path, out var accepted)
+                    || (previous is not null && IsStillValid(previous, child, path, out accepted))
+                )
                 {
                     repaired[name] = accepted;
                 }
@@ -140,35 +134,35 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         // Validate the previous value again, because it may have been accepted before the catalog was known.
         private bool IsStillValid(
             JsonNode value,
-            SettingConstraint constraint,
+            SettingSchema? schema,
             ImmutableArray<string> path,
             out JsonNode? accepted
-        ) => new ConfigChecker(catalog).TryAccept(value, null, constraint, path, out accepted);
+        ) => new ConfigChecker(catalog).TryAccept(value, null, schema, path, out accepted);
 
         private bool TryAccept(
             JsonNode? value,
             JsonNode? previous,
-            SettingConstraint constraint,
+            SettingSchema? schema,
             ImmutableArray<string> path,
             out JsonNode? accepted
         )
         {
             accepted = null;
-            if (FindViolation(value, constraint, path) is { } invalid)
+            if (FindViolation(value, schema, path) is { } invalid)
             {
                 Invalid.Add(invalid);
 
                 // Report a timing value that is too low, but keep it. Patroni raises such a value to the minimum
                 // instead of using the previous one, and all members must use the same value.
-                if (!(constraint.IsTiming && invalid.IsBelowMinimum))
+                if (!invalid.IsRaisedToMinimum)
                 {
                     return false;
                 }
             }
 
-            if (value is not JsonObject section || constraint.Children is null)
+            if (value is not JsonObject section || schema is not { HasChildren: true })
             {
-                if (constraint.IsUnknown && value is not null)
+                if (schema is null && value is not null)
                 {
                     Warnings.Add(new InvalidSetting(path, null, "is not a dynamic setting, and is ignored").Message);
                 }
@@ -178,17 +172,13 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             }
 
             var invalidCountBefore = Invalid.Count;
-            accepted = RepairSection(section, previous as JsonObject, constraint.Children, path);
-            return !constraint.IsAtomic || Invalid.Count == invalidCountBefore;
+            accepted = RepairSection(section, previous as JsonObject, schema, path);
+            return !schema.Setting.Has(SettingTraits.Atomic) || Invalid.Count == invalidCountBefore;
         }
 
-        private InvalidSetting? FindViolation(
-            JsonNode? value,
-            SettingConstraint constraint,
-            ImmutableArray<string> path
-        )
+        private InvalidSetting? FindViolation(JsonNode? value, SettingSchema? schema, ImmutableArray<string> path)
         {
-            var hasCheckedChildren = value is JsonObject && constraint.Children is not null;
+            var hasCheckedChildren = value is JsonObject && schema is { HasChildren: true };
             if (!IsValidText(path[^1]) || (!hasCheckedChildren && !HasValidTextAndDepth(value, MaxDepth)))
             {
                 return new InvalidSetting(
@@ -203,20 +193,27 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 return new InvalidSetting(path, null, $"must have at most {MaxKeys} keys");
             }
 
-            if (value is null)
+            return schema is null ? null : CheckValue(value, schema.Setting, path);
+        }
+
+        private InvalidSetting? CheckValue(JsonNode? value, Setting setting, ImmutableArray<string> path)
+        {
+            var isParameter = setting.Has(SettingTraits.ServerParameter);
+            if (isParameter && value is null)
             {
-                return constraint.RejectsNull ? new InvalidSetting(path, "null", constraint.Requirement) : null;
+                return null;
             }
 
-            if (!constraint.Accepts(value))
+            if ((setting.KeyType?.Parse(path[^1]) as ValueProblem ?? setting.Parse(value)) is ValueProblem problem)
             {
-                return new InvalidSetting(path, Describe(value, constraint.ShowsValue), constraint.Requirement)
+                return new InvalidSetting(path, Describe(setting, value, !setting.IsHidden), problem.Requirement)
                 {
-                    IsBelowMinimum = constraint.IsBelowMinimum(value),
+                    IsBelowMinimum = problem.IsBelowMinimum,
+                    IsRaisedToMinimum = problem.IsBelowMinimum && setting.Has(SettingTraits.RaisedToMinimum),
                 };
             }
 
-            if (!constraint.IsParameter || catalog is null || catalog.Check(path[^1], value) is not { } requirement)
+            if (!isParameter || catalog?.Check(path[^1], value!) is not { } requirement)
             {
                 return null;
             }
@@ -224,16 +221,16 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             // Hide the value of an unknown parameter: it may be a misspelled archive_command, for example, and contain
             // secrets. The rejected value of a known parameter is safe to show, because only string parameters can
             // contain secrets and the catalog never rejects those.
-            return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
+            return new InvalidSetting(path, Describe(setting, value, catalog.Contains(path[^1])), requirement);
         }
 
-        private static string Describe(JsonNode value, bool showsValue) =>
+        private static string Describe(Setting setting, JsonNode? value, bool showsValue) =>
             value switch
             {
-                JsonObject => "(a mapping)",
-                JsonArray => "(a list)",
-                _ when showsValue => InvalidSetting.ToPrintable(ValueParsers.GetText(value) ?? ""),
-                _ => "(hidden)",
+                null => "null",
+                JsonValue when showsValue => InvalidSetting.ToPrintable(ValueParsers.GetText(value) ?? ""),
+                JsonValue => "(hidden)",
+                _ => setting.DescribeKind(value),
             };
 
         private static bool HasValidTextAndDepth(JsonNode? value, int depth) =>

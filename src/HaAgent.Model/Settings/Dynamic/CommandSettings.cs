@@ -113,8 +113,8 @@ public static partial class CommandSettings
         path switch
         {
             ["postgresql" or StandbySection] => true,
-            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || DynamicSchema.IsParameterSection(key),
-            [_] or [_, _] => DynamicSchema.IsSlotSection(path[0]),
+            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || ServerSchema.IsParameterSection(key),
+            [_] or [_, _] => SlotSchema.IsSlotSection(path[0]),
             _ => false,
         };
 
@@ -122,30 +122,23 @@ public static partial class CommandSettings
         path switch
         {
             ["postgresql" or StandbySection] => !PythonTruth.IsTruthy(value),
-            ["postgresql", var key] => IsHarmlessPostgresqlKey(key) && value is JsonValue,
-            ["postgresql", var section, var name] when DynamicSchema.IsParameterSection(section) => IsHarmlessParameter(
+            ["postgresql", _] => IsDeclaredHarmless(path) && value is JsonValue,
+            ["postgresql", var section, var name] when ServerSchema.IsParameterSection(section) => IsHarmlessParameter(
                 name,
                 value
             ),
             ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInjectionSafe(value),
-            [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInjectionSafe(value),
+            [StandbySection, _] => IsDeclaredHarmless(path) && IsInjectionSafe(value),
             ["postgresql" or StandbySection, ..] => false,
             _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.GetText(value)),
         };
 
-    private static bool IsHarmlessPostgresqlKey(string key) =>
-        key
-            is "use_slots"
-                or "use_pg_rewind"
-                or "use_unix_socket"
-                or "use_unix_socket_repl"
-                or "pg_ctl_timeout"
-                or "remove_data_directory_on_rewind_failure"
-                or "remove_data_directory_on_diverged_timelines";
+    private static bool IsDeclaredHarmless(ImmutableArray<string> path) =>
+        ClusterSchema.Dynamic.Find(path)?.Setting.Has(SettingTraits.RunsNoCode) == true;
 
     private static bool IsHarmlessParameter(string name, JsonNode value)
     {
-        if (!DynamicSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInjectionSafe(value))
+        if (!ServerSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInjectionSafe(value))
         {
             return false;
         }
@@ -176,7 +169,7 @@ public static partial class CommandSettings
     /// as a shared library, from any directory.
     /// </summary>
     private static bool IsSlotPlugin(ImmutableArray<string> path) =>
-        path is [var section, _, "plugin"] && DynamicSchema.IsSlotSection(section);
+        path is [var section, _, "plugin"] && SlotSchema.IsSlotSection(section);
 
     [GeneratedRegex(
         @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",

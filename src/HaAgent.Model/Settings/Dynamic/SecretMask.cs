@@ -118,7 +118,8 @@ public static partial class SecretMask
         path is ["slots", _, _, ..] ? path.Skip(2).Any(IsSecretKey) : path.Any(IsSecretKey);
 
     private static bool IsCommand(ImmutableArray<string> path) =>
-        path is ["postgresql", "callbacks" or "pre_promote" or "before_stop", ..]
+        path is ["postgresql", "callbacks", ..]
+        || ClusterSchema.Dynamic.Find(path.Take(2))?.Setting.Has(SettingTraits.Executable) == true
         || path[^1].EndsWith("command", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
@@ -127,7 +128,7 @@ public static partial class SecretMask
     /// </summary>
     private static bool IsMethodOption(ImmutableArray<string> path) =>
         path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
-        && !DynamicSchema.IsParameterSection(section);
+        && !ServerSchema.IsParameterSection(section);
 
     internal static bool IsSecretKey(string key) =>
         SecretKey().IsMatch(key) && !key.Equals("password_encryption", StringComparison.OrdinalIgnoreCase);

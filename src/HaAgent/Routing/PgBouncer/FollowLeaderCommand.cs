@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using System.Threading.Channels;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Validation;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Linux;
@@ -39,21 +38,21 @@ internal static class FollowLeaderCommand
 
     /// <summary>Runs until SIGTERM or SIGINT, and returns the exit code.</summary>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
-    public static async Task<int> RunAsync(string? configPath)
+    public static async Task<int> RunAsync(string? configPath, SettingSchema schema)
     {
         var reloads = Channel.CreateUnbounded<Func<FollowerOptions, FollowerOptions>>();
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using var hangUp = InheritedSignals.Handle(Libc.SIGHUP, () =>
-            reloads.Writer.TryWrite(_ => FollowerOptions.Load(configPath))
+            reloads.Writer.TryWrite(_ => FollowerOptions.Load(configPath, schema))
         );
         using var systemd = SdNotify.FromEnvironment();
-        var options = FollowerOptions.Load(configPath);
+        var options = FollowerOptions.Load(configPath, schema);
         using var log = new AgentLog(options.Log, Clock);
         var logger = log.CreateLogger(PgBouncerLog.Category);
         HostResolver.Shared.Logger = logger;
         PgBouncerLog.Following(logger, ProductVersion.Current, options.Local.Scope, options.Dcs.Name);
-        foreach (var notice in options.Local.Warnings.Concat(options.Log.Notices))
+        foreach (var notice in options.Local.Warnings)
         {
             HostLog.Notice(logger, notice);
         }
@@ -85,9 +84,9 @@ internal static class FollowLeaderCommand
 
     /// <summary>Implements <c>--follow-leader --validate-config</c>, and returns the exit code.</summary>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
-    public static async Task<int> ValidateAsync(string? configPath)
+    public static async Task<int> ValidateAsync(string? configPath, SettingSchema schema)
     {
-        var options = FollowerOptions.Load(configPath);
+        var options = FollowerOptions.Load(configPath, schema);
         var findings = (await PoolerCheck.RunAsync(options.PgBouncer, Clock, CancellationToken.None)).ToList();
         await options.Dcs.ResolveHostsAsync(CancellationToken.None);
         findings.AddRange(options.Local.Warnings.Select(warning => new PoolerFinding(warning, IsError: false)));
@@ -133,6 +132,11 @@ internal static class FollowLeaderCommand
         {
             var options = load();
             log.Apply(options.Log);
+            foreach (var notice in options.Local.Warnings)
+            {
+                HostLog.Notice(logger, notice);
+            }
+
             service.Apply(options.PgBouncer);
             await dcs.ReloadAsync(options.Dcs, CancellationToken.None);
             PgBouncerLog.Reloaded(logger);
@@ -152,33 +156,17 @@ internal static class FollowLeaderCommand
         LogOptions Log
     )
     {
-        public static FollowerOptions Load(string? configPath)
+        public static FollowerOptions Load(string? configPath, SettingSchema schema)
         {
-            var local = LocalConfiguration.Load(configPath, ProcessEnvironment.Capture());
-            LocalConfigurationChecks.RequireReloadable(local.Root);
+            var local = LocalConfiguration.Load(configPath, ProcessEnvironment.Capture(), schema);
+            local.RequireValid();
             return Read(local);
         }
 
         public static FollowerOptions Read(LocalConfiguration local)
         {
-            if (local.Scope.Length == 0)
-            {
-                throw new ConfigurationException(
-                    "scope",
-                    value: null,
-                    "is missing. Set it to the name of the cluster."
-                );
-            }
-
-            if (DcsSections.Find(local.Root) is not var (name, section))
-            {
-                throw new ConfigurationException(
-                    "etcd3",
-                    null,
-                    "is missing. Copy the DCS section from a member's file."
-                );
-            }
-
+            var scope = MemberSchema.Scope.Read(local.Root);
+            var (name, section) = DcsSections.Require(local.Root);
             if (PgBouncerOptions.Read(local.Root) is not { DatabasesFile: not null } pooler)
             {
                 throw new ConfigurationException(
@@ -188,7 +176,7 @@ internal static class FollowLeaderCommand
                 );
             }
 
-            var dcs = DcsFactory.Create(name, section, local.Scope, local.Namespace, memberName: "");
+            var dcs = DcsFactory.Create(name, section, scope, local.Namespace, memberName: "");
             return new FollowerOptions(local, dcs, pooler, LogOptions.Read(local.Root));
         }
     }

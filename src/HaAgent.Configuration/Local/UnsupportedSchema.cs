@@ -1,0 +1,39 @@
+using HaAgent.Model.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>
+/// Declares the sections of Patroni that are refused unless they are empty. Their keys are listed so that their
+/// environment variables are refused too.
+/// </summary>
+public static class UnsupportedSchema
+{
+    private const string OtherDcs =
+        "this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul.";
+
+    public static readonly SettingSection[] Sections =
+    [
+        Refuse(
+            "citus",
+            "group database",
+            "this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."
+        ),
+        Refuse("exhibitor", "hosts port", OtherDcs),
+        Refuse("kubernetes", "labels namespace context scope_label role_label pod_ip ports use_endpoints", OtherDcs),
+        Refuse("raft", "self_addr bind_addr partner_addrs data_dir password", OtherDcs),
+        Refuse("zookeeper", "hosts", OtherDcs),
+    ];
+
+    private static SettingSection Refuse(string name, string keys, string remedy)
+    {
+        var section = new SettingSection(name)
+        {
+            VariablePrefix = $"{name.ToUpperInvariant()}_",
+            FindErrors = _ => [new(name, value: null, remedy)],
+        };
+        Array.ForEach(keys.Split(' '), key => section.Optional(key, Anything, Hidden));
+        return section;
+    }
+}

@@ -1,0 +1,90 @@
+using HaAgent.Model.Formats;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Model.Settings;
+
+/// <summary>Declares the settings that control failovers.</summary>
+public static class FailoverSchema
+{
+    /// <summary>See <see href="docs/failover.md">Failover</see>.</summary>
+    public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Failover");
+
+    /// <summary>
+    /// <see href="docs/operations.md#use-maintenance-mode">Maintenance mode</see>. <c>haagentctl pause</c> and
+    /// <c>resume</c> set it.
+    /// </summary>
+    public static readonly Setting<bool> Pause = Section.Add("pause", Flag, false, Critical);
+
+    /// <summary>
+    /// The primary <see href="docs/etcd-outages.md#enable-failsafe-mode">stays writable during a DCS outage</see> while
+    /// it reaches all members.
+    /// </summary>
+    public static readonly Setting<bool> FailsafeMode = Section.Add("failsafe_mode", Flag, false, Critical);
+
+    /// <summary>
+    /// A replica that lags further behind the leader's last published LSN does not take part in elections.
+    /// </summary>
+    public static readonly Setting<long> MaximumLag = Section.Add("maximum_lag_on_failover", Bytes(0), 1_048_576);
+
+    /// <summary>A replica on an older timeline than the cluster's does not take part in elections.</summary>
+    public static readonly Setting<bool> CheckTimeline = Section.Add("check_timeline", Flag, false);
+
+    /// <summary>
+    /// How long a <see href="docs/failover.md#when-postgresql-crashes-on-the-primary">crashed primary</see> may recover
+    /// before a failover. If it is not set, the agent chooses the faster way, and allows a recovery 300 s.
+    /// </summary>
+    /// <value>automatic</value>
+    public static readonly Setting<TimeSpan?> StartTimeout = Section
+        .Optional("primary_start_timeout", Seconds(0).OrNull())
+        .WithOlderKeys("master_start_timeout");
+
+    /// <summary>
+    /// How long a fast shutdown of the primary may take before it is
+    /// <see href="docs/failover.md#a-shutdown-that-hangs">escalated</see>. 0 means as long as it makes progress.
+    /// Applies only in synchronous mode.
+    /// </summary>
+    public static readonly Setting<TimeSpan> StopTimeout = Section
+        .Add("primary_stop_timeout", Seconds(0), 0)
+        .WithOlderKeys("master_stop_timeout");
+
+    /// <summary>
+    /// How long a replica that still receives WAL
+    /// <see href="docs/failover.md#delay-a-failover-with-primary_race_backoff">delays an election</see>.
+    /// </summary>
+    public static readonly Setting<TimeSpan> RaceBackoff = Section.Add("primary_race_backoff", Seconds(0), 0);
+
+    /// <summary>
+    /// How long a <see href="docs/failover.md#a-primary-that-is-alive-but-cannot-serve">write fault</see> may last
+    /// before a failover or a restart in place. With <c>off</c>, the fault is only reported.
+    /// </summary>
+    /// <value>as <c>ttl</c></value>
+    public static readonly Setting<TimeSpan?> UnwritableTimeout = Section.Optional(
+        "haagent.unwritable_timeout",
+        OrOff(Duration(StepDownSettings.MinTimeoutSeconds)).OrNull()
+    );
+
+    /// <summary>
+    /// For this time after such a failover, a hung primary is restarted in place. It limits neither operators nor
+    /// failovers from a faulty disk.
+    /// </summary>
+    public static readonly Setting<TimeSpan> MinInterval = Section.Add(
+        "haagent.min_failover_interval",
+        Duration(0),
+        "5min"
+    );
+
+    /// <summary>The number of entries that <c>haagentctl history</c> keeps. 0 means all.</summary>
+    public static readonly Setting<int> MaxHistory = Section.Add("max_timelines_history", Integer(0), 0);
+
+    /// <summary>Reads <c>off</c> and the other false booleans, but not the number 0, as an infinite time.</summary>
+    private static SettingType<TimeSpan> OrOff(SettingType<TimeSpan> type) =>
+        type with
+        {
+            Name = $"off, or {type.Name}",
+            Convert = node =>
+                ValueParsers.ParseBool(node) == false && ValueParsers.GetText(node) != "0"
+                    ? Timeout.InfiniteTimeSpan
+                    : type.Convert(node),
+        };
+}

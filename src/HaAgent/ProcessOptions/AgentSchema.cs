@@ -1,0 +1,41 @@
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Dcs;
+using HaAgent.Events;
+using HaAgent.Guarding;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Settings;
+using HaAgent.Routing.FloatingIp;
+using HaAgent.Web.Hosting;
+
+namespace HaAgent.ProcessOptions;
+
+/// <summary>Composes the agent's local configuration from the sections of its features.</summary>
+internal static class AgentSchema
+{
+    /// <summary>The sections are in the order of docs/settings.md.</summary>
+    public static readonly SettingSchema Local = SettingSchema.Compose(
+        SettingScope.Local,
+        [
+            MemberSchema.Section,
+            MemberSchema.Extension,
+            FencingSchema.Guard,
+            CommandPolicySchema.Section,
+            .. DcsFactory.Sections,
+            RestApiSchema.Section,
+            CtlSchema.Section,
+            .. PostgresSchema.Sections,
+            .. ClusterSchema.Sections,
+            FencingSchema.Watchdog,
+            LogSchema.Section,
+            JournalSchema.Section,
+            WebhookSchema.Section,
+            WebSchema.Section,
+            HaProxySchema.Section,
+            FloatingIpSchema.Section,
+            .. PgBouncerSchema.Sections,
+            .. UnsupportedSchema.Sections,
+        ]
+    );
+}

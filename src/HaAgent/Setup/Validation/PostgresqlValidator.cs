@@ -1,0 +1,232 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Setup.Validation;
+
+/// <summary>
+/// The part of <c>--validate-config</c> that checks the <c>postgresql</c> section: addresses, executables, commands and
+/// the data directory.
+/// </summary>
+internal static class PostgresqlValidator
+{
+    private static readonly string[] RequiredExecutables =
+    [
+        "pg_ctl",
+        "initdb",
+        "pg_controldata",
+        "pg_basebackup",
+        "postgres",
+        "pg_isready",
+    ];
+
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(5);
+
+    public static async Task ValidateAsync(ValidationContext validation, string searchPath)
+    {
+        if (PostgresSchema.Section.In(validation.Root).Content is not JsonObject section)
+        {
+            return;
+        }
+
+        await validation.CheckListenAddressAsync(PostgresSchema.Listen.Path, PostgresSchema.DefaultPort);
+        await validation.CheckConnectAddressAsync(PostgresSchema.ConnectAddress.Path, PostgresSchema.DefaultPort);
+        await validation.CheckConnectAddressAsync(PostgresSchema.ProxyAddress.Path, PostgresSchema.DefaultPort);
+        await CheckDataDirectoryAsync(validation, CheckBinaries(validation, searchPath));
+
+        // A missing executable would otherwise go unnoticed until the method is needed. The startup checks report
+        // malformed commands.
+        foreach (var method in ReplicaMethod.Read(section, onError: _ => { }))
+        {
+            CheckExecutable(validation, $"postgresql.{method.Name}.command", method.Invocation?.Command[0], searchPath);
+        }
+
+        var bootstrap = BootstrapSchema.Section.In(validation.Root);
+        var custom = bootstrap.GetChild(BootstrapSchema.MethodName.ReadOrDefault(bootstrap));
+        CheckExecutable(
+            validation,
+            $"{custom.Path}.command",
+            BootstrapSchema.Command.ReadOrDefault(custom)?[0],
+            searchPath
+        );
+    }
+
+    /// <summary>
+    /// Checks that a callback or a script can be executed. A <c>pre_promote</c> script that cannot run, for example,
+    /// would prevent every promotion of this node.
+    /// </summary>
+    public static void CheckScript(ValidationContext validation, SettingEntry entry, string searchPath)
+    {
+        if (
+            entry.Setting is Setting<string[]?> script
+            && script.Has(SettingTraits.Executable)
+            && !script.Has(SettingTraits.CheckedWhenUsed)
+        )
+        {
+            CheckExecutable(validation, entry.Path, script.ReadOrDefault(entry.Parent, entry.Key)?[0], searchPath);
+        }
+    }
+
+    private static void CheckExecutable(ValidationContext validation, string path, string? name, string searchPath)
+    {
+        if (name is not null && !IsExecutable(name, searchPath))
+        {
+            validation.Report(new ConfigurationException(path, name, "does not exist or is not executable.").Message);
+        }
+    }
+
+    private static bool IsExecutable(string name, string searchPath) =>
+        name.Contains('/', StringComparison.Ordinal)
+            ? FileAccessChecks.IsExecutable(name)
+            : searchPath
+                .Split(':', StringSplitOptions.RemoveEmptyEntries)
+                .Any(searchDirectory => FileAccessChecks.IsExecutable(Path.Combine(searchDirectory, name)));
+
+    /// <summary>
+    /// Checks that the PostgreSQL executables exist. Returns the path of the <c>postgres</c> executable, or null if
+    /// that executable is missing.
+    /// </summary>
+    private static string? CheckBinaries(ValidationContext validation, string searchPath)
+    {
+        var directory = ServerSchema.BinDirectory.ReadOrDefault(validation.Root) ?? "";
+        if (directory.Length > 0 && !Directory.Exists(directory))
+        {
+            validation.Report(
+                "postgresql.bin_dir",
+                directory,
+                File.Exists(directory)
+                    ? $"'{directory}' is not a directory."
+                    : $"Directory '{directory}' does not exist."
+            );
+            return null;
+        }
+
+        string? postgres = null;
+        foreach (var executable in RequiredExecutables)
+        {
+            var customName = ServerSchema.BinName.ReadOrDefault(
+                ServerSchema.ProgramNames.In(validation.Root),
+                executable
+            );
+            var name = customName ?? executable;
+            var found = (
+                directory.Length > 0 ? [directory] : searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries)
+            )
+                .Select(searchDirectory => Path.Combine(searchDirectory, name))
+                .FirstOrDefault(File.Exists);
+            if (found is null)
+            {
+                var path = customName is null ? "postgresql.bin_dir" : $"postgresql.bin_name.{executable}";
+                var where = directory.Length > 0 ? directory : "$PATH";
+                validation.Report(path, customName ?? directory, $"does not contain '{name}' in '{where}'");
+            }
+
+            postgres = executable == "postgres" ? found : postgres;
+        }
+
+        return postgres;
+    }
+
+    private static async Task CheckDataDirectoryAsync(ValidationContext validation, string? postgres)
+    {
+        const string Path = "postgresql.data_dir";
+        if (validation.FindString(Path) is not { } directory)
+        {
+            return;
+        }
+
+        var problem = directory switch
+        {
+            "" => "is an empty string",
+            _ when File.Exists(directory) => "is not a directory",
+            _ when Directory.Exists(directory) => await FindDataDirectoryProblemAsync(
+                directory,
+                postgres,
+                validation.Cancellation
+            ),
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            validation.Report(Path, directory, "didn't pass validation: " + problem);
+        }
+    }
+
+    /// <summary>
+    /// Returns the problem with an existing data directory, in Patroni's wording; null if the directory is empty or
+    /// valid.
+    /// </summary>
+    private static async Task<string?> FindDataDirectoryProblemAsync(
+        string directory,
+        string? postgres,
+        CancellationToken cancellationToken
+    )
+    {
+        string version;
+        try
+        {
+            if (!Directory.EnumerateFileSystemEntries(directory).Any())
+            {
+                return null;
+            }
+
+            var versionFile = Path.Combine(directory, "PG_VERSION");
+            if (!File.Exists(versionFile) || !File.Exists(Path.Combine(directory, "global", "pg_control")))
+            {
+                return "doesn't look like a valid data directory";
+            }
+
+            version = (await File.ReadAllTextAsync(versionFile, cancellationToken)).Trim();
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return "doesn't look like a valid data directory";
+        }
+
+        if (!Directory.Exists(Path.Combine(directory, "pg_wal")))
+        {
+            return "data dir for the cluster is not empty, but doesn't contain \"pg_wal\" directory";
+        }
+
+        var binaryVersion = postgres is null ? null : await GetBinaryVersionAsync(postgres, cancellationToken);
+        return binaryVersion is null || binaryVersion == version
+            ? null
+            : $"data_dir directory postgresql version ({version}) doesn't match with 'postgres --version' output ({binaryVersion})";
+    }
+
+    /// <summary>
+    /// Returns the major version from <c>postgres --version</c>, or null if the command fails or times out.
+    /// </summary>
+    private static async Task<string?> GetBinaryVersionAsync(string postgres, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(VersionTimeout);
+        try
+        {
+            using var process = Process.Start(
+                new ProcessStartInfo(postgres, ["--version"])
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    UseShellExecute = false,
+                    Environment = { ["LC_ALL"] = "C" },
+                }
+            );
+            var output = process is null ? "" : await process.StandardOutput.ReadToEndAsync(deadline.Token);
+            var fields = output.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            var number = fields.FirstOrDefault(token => char.IsAsciiDigit(token[0]));
+            return number is null ? null : new string([.. number.TakeWhile(char.IsAsciiDigit)]);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+        catch (Exception error) when (error is Win32Exception or IOException)
+        {
+            return null;
+        }
+    }
+}
