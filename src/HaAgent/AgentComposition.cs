@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Doctor;
 using HaAgent.Events;
+using HaAgent.Features;
 using HaAgent.Guarding;
 using HaAgent.Logging;
 using HaAgent.Model.Cluster;
@@ -14,15 +14,15 @@ using HaAgent.Postgres.Persistence;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Rest;
 using HaAgent.Rest.Endpoints;
+using HaAgent.Rest.Metrics;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.WalTransfer;
-using HaAgent.Routing.FloatingIp;
-using HaAgent.Routing.HaProxy;
-using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Runtime.Threading;
@@ -31,7 +31,8 @@ using HaAgent.Settings;
 using HaAgent.Startup;
 using HaAgent.Systemd;
 using HaAgent.Upgrade;
-using HaAgent.Web;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace HaAgent;
 
@@ -42,9 +43,8 @@ namespace HaAgent;
 /// <see cref="Stop"/> asks the HA loop to shut down; the loop then stops PostgreSQL and releases the leader lock.
 /// <see cref="DisposeAsync"/> closes the components, and releases the instance lock last.
 /// <para>
-/// The .NET host's dependency injection container does not own the components. It would create them on first use and
-/// dispose them in reverse order. Safety depends on both the creation order and the disposal order, and one is not the
-/// reverse of the other.
+/// The features and the REST API live in the .NET host (<see cref="AddServices"/>). The other components outlive the
+/// host: safety depends on both their creation order and their disposal order, and one is not the reverse of the other.
 /// </para>
 /// </remarks>
 internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
@@ -71,24 +71,22 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly LocalPostgresServer _postgres;
     private readonly IAgentDcs _dcs;
     private readonly IServiceRegistry? _serviceRegistry;
-    private readonly FloatingIpService _floatingIp;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly EventRecorder _events;
-    private readonly PgBouncerService _poolers;
     private readonly AlarmThread _alarms = new();
 
-    // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
-    private readonly RestService _rest;
-    private readonly WebService _web;
-    private readonly HaProxyRouter _haProxy;
-    private readonly NodeDoctor _doctor;
+    // The REST API and the features read the status that the HA loop publishes, and queue requests for the loop.
     private readonly StatusCache _publishedStatus = new();
     private readonly RequestQueue _requestQueue = new(Clock);
 
     private readonly PostmasterLogForwarder _postmasterOutput;
     private readonly ShutdownSignal _shutdown = new();
     private readonly InPlaceRestart _inPlaceRestart;
+
+    // RunAsync sets these before a reload can occur.
+    private RestService _rest = null!;
+    private List<FeatureService> _features = [];
 
     /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
@@ -162,16 +160,6 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _events = CreateEventRecorder();
-        _poolers = new PgBouncerService(
-            new(_dcs, _publishedStatus, Clock, log.CreateLogger(PgBouncerLog.Category)) { Progress = _events.Routing }
-        );
-        _doctor = new NodeDoctor(
-            options,
-            new(_postgres, _dcs, _peers, _guard, _settings, log, _events.Journal, _poolers),
-            Clock
-        );
-        _rest = CreateRestService();
-        _web = new WebService(new(_identity, _dcs, _publishedStatus, _settings, Clock), _rest.Started, log);
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
             _logger,
@@ -181,23 +169,45 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             options.RunDirectory,
             seed
         );
-        _poolers.Apply(options.PgBouncer);
-        _haProxy = StartHaProxyRouter();
-        _floatingIp = StartFloatingIp();
         _postmasterOutput = PostmasterLogForwarder.Start(
             options.Postgres.PostmasterLog,
             log.CreateLogger("HaAgent.Postgres.Postmaster")
         );
     }
 
+    /// <summary>Registers the features, the REST API, and the components that they may use.</summary>
+    public void AddServices(IServiceCollection services)
+    {
+        var context = new FeatureContext
+        {
+            Identity = _identity,
+            Options = _options,
+            Settings = _settings,
+            Status = _publishedStatus,
+            Dcs = _dcs,
+            Postgres = _postgres,
+            Events = _events,
+            Clock = Clock,
+            Log = _log,
+        };
+        services.AddSingleton(context).AddSingleton(_requestQueue).AddSingleton(_guard).AddSingleton<IPeers>(_peers);
+        services.AddSingleton<IRestEndpoints>(new EventEndpoints(_events));
+        services.AddSingleton(CreateRestService);
+        foreach (var feature in AgentFeatures.All)
+        {
+            feature.AddServices(services, context);
+        }
+    }
+
     /// <summary>Runs the startup checks and then the HA loop.</summary>
     /// <returns>The exit code of the process.</returns>
-    public async Task<int> RunAsync()
+    public async Task<int> RunAsync(IServiceProvider services)
     {
+        _rest = services.GetRequiredService<RestService>();
+        _features = [.. services.GetServices<IHostedService>().OfType<FeatureService>()];
         using var credentials = CredentialFiles.Shared.Watch(Clock, _logger, _settings.ReloadCredentials);
         try
         {
-            _web.Apply(_options.Web, _options.Ctl, _options.Dcs);
             var nameCheck = CreateNameCheck();
             var joinCheck = await CreateJoinCheckAsync(nameCheck);
             if (!await joinCheck.CanJoinAsync(_shutdown.Token))
@@ -205,7 +215,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
                 return ExitCodes.ConfigurationError;
             }
 
-            return await RunLoopAsync(nameCheck);
+            return await RunLoopAsync(nameCheck, services);
         }
         catch (OperationCanceledException) when (_shutdown.Token.IsCancellationRequested)
         {
@@ -213,7 +223,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
-    private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
+    private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck, IServiceProvider services)
     {
         using var nodeRecord = await NodeRecordFile.OpenAsync(
             _options.Postgres,
@@ -221,7 +231,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Clock,
             _log.CreateLogger("HaAgent.Postgres")
         );
-        using var loop = CreateLoop(nodeRecord);
+        using var loop = CreateLoop(nodeRecord, services);
         loop.CycleCompleted += OnCycleCompleted;
         _shutdown.ForwardTo(loop.RequestShutdown);
 
@@ -235,7 +245,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         _settings.Changed += loop.Wake;
         _inPlaceRestart.Changed += loop.Wake;
-        _floatingIp.Changed += loop.Wake;
+        services.GetService<IFloatingIp>()?.Changed += loop.Wake;
         _publishedStatus.Published += OnPublished;
         var exitCode = 1;
         var loopTask = LoopThread.Start("haagent-loop", () =>
@@ -277,8 +287,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _log.Apply(reloaded.Log);
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
-        _floatingIp.ApplyOptions(reloaded.FloatingIps);
-        _haProxy.Apply(reloaded.HaProxy, reloaded.Rest);
+        _features.FindAll(feature => !feature.UsesCredentials).ForEach(feature => feature.Apply(reloaded));
         await ApplyCredentialsAsync(reloaded);
     }
 
@@ -286,10 +295,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
-        _poolers.Apply(reloaded.PgBouncer);
-        _doctor.ApplyOptions(reloaded);
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
-        _web.Apply(reloaded.Web, reloaded.Ctl, reloaded.Dcs);
+        _features.FindAll(feature => feature.UsesCredentials).ForEach(feature => feature.Apply(reloaded));
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
         {
@@ -331,14 +338,6 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
-        await (_postgres.Latest.IsRunning ? Task.CompletedTask : _floatingIp.RemoveAsync());
-
-        // These close early, because they use the DCS client. The requests of the REST API also use PostgreSQL.
-        await _poolers.DisposeAsync();
-        await _web.DisposeAsync();
-        await _rest.DisposeAsync();
-        await _haProxy.DisposeAsync();
         _alarms.Dispose();
         await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dcs.DisposeAsync();
@@ -389,22 +388,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return new EventRecorder(_options.Events, site, _peers.GetAsync, Clock, _log.CreateLogger("HaAgent.Events"));
     }
 
-    private HaProxyRouter StartHaProxyRouter()
+    private RestService CreateRestService(IServiceProvider services)
     {
-        var logger = _log.CreateLogger("HaAgent.HaProxy");
-        var router = new HaProxyRouter(_identity, _publishedStatus, _settings.SetHaProxyUsage, Clock, logger)
-        {
-            Progress = _events.Routing,
-        };
-        router.Apply(_options.HaProxy, _options.Rest);
-        return router;
-    }
-
-    private FloatingIpService StartFloatingIp() =>
-        new(_options.FloatingIps, _publishedStatus, _events.Routing, Clock, _log.CreateLogger("HaAgent.FloatingIp"));
-
-    private RestService CreateRestService()
-    {
+        var metrics = services.GetServices<FeatureMetrics>().ToList();
         var dependencies = new RestDependencies
         {
             Name = _identity.Name,
@@ -421,7 +407,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             LogRecordsLost = () => _log.RecordsLost,
             DcsRoundTrips = () => _dcs.RoundTrips,
             Catalog = () => _postgres.Catalog,
-            Endpoints = [new EventEndpoints(_events), new DoctorEndpoints(_doctor, _publishedStatus, Clock)],
+            Endpoints = [.. services.GetServices<IRestEndpoints>()],
+            Metrics = (writer, status) => metrics.ForEach(write => write(writer, status)),
             ReleaseMemory = ProcessResources.ReleaseMemory,
         };
         return new RestService(dependencies, _options.Rest, _settings.SetApiUrl);
@@ -450,7 +437,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context);
     }
 
-    private HaLoop CreateLoop(NodeRecordFile nodeRecord)
+    private HaLoop CreateLoop(NodeRecordFile nodeRecord, IServiceProvider services)
     {
         var dependencies = new HaLoopDependencies
         {
@@ -459,11 +446,11 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Postgres = _postgres,
             Peers = _peers,
             Guard = _guard,
-            FloatingIp = _floatingIp,
+            FloatingIp = services.GetService<IFloatingIp>(),
             PromiseFile = new PromiseFile(_options.Postgres, _options.ClusterPrefix, Clock),
             NodeRecordFile = nodeRecord,
             Scripts = _scripts,
-            Poolers = _poolers,
+            Poolers = services.GetService<IConnectionPoolers>(),
             Settings = _settings,
             StatusCache = _publishedStatus,
             Requests = _requestQueue,

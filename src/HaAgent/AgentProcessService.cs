@@ -12,7 +12,8 @@ namespace HaAgent;
 internal sealed class AgentProcessService(
     AgentComposition agent,
     OperatorSignals signals,
-    IHostApplicationLifetime lifetime
+    IHostApplicationLifetime lifetime,
+    IServiceProvider services
 ) : BackgroundService
 {
     private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -37,8 +38,9 @@ internal sealed class AgentProcessService(
         // caller still controls when the agent is disposed.
         builder.Services.AddSingleton(agent);
         builder.Services.AddSingleton(signals);
+        agent.AddServices(builder.Services);
         builder.Services.AddSingleton<AgentProcessService>();
-        builder.Services.AddHostedService(services => services.GetRequiredService<AgentProcessService>());
+        builder.Services.AddHostedService(provider => provider.GetRequiredService<AgentProcessService>());
         using var host = builder.Build();
         var service = host.Services.GetRequiredService<AgentProcessService>();
         var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
@@ -50,13 +52,18 @@ internal sealed class AgentProcessService(
         {
             if (service.ExecuteTask is null)
             {
-                return 0; // The shutdown was requested before the agent started.
+                service._exitCode.SetResult(0); // The shutdown was requested before the agent started.
             }
         }
 
-        var exitCode = await service._exitCode.Task;
-        await host.StopAsync();
-        return exitCode;
+        try
+        {
+            return await service._exitCode.Task;
+        }
+        finally
+        {
+            await host.StopAsync();
+        }
     }
 
     /// <summary>
@@ -88,7 +95,7 @@ internal sealed class AgentProcessService(
         signals.RestartInPlace.SetHandler(agent.RestartInPlace);
         try
         {
-            return await agent.RunAsync();
+            return await agent.RunAsync(services);
         }
         finally
         {

@@ -7,6 +7,7 @@ using HaAgent.Net;
 using HaAgent.Platform;
 using HaAgent.Postgres.Preflight;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Settings;
 using HaAgent.Setup;

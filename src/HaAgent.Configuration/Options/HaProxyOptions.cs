@@ -56,7 +56,7 @@ public static class HaProxySchema
         .Select(HaProxySocket.Parse)
         .Where(socket => socket.Host != "");
 
-    public static readonly SettingSection Section = new("haagent.haproxy");
+    public static readonly SettingSection Section = new("haagent.haproxy") { ReadOptions = HaProxyOptions.Read };
 
     /// <summary>
     /// The admin sockets of HAProxy to which the agent <see href="docs/haproxy.md#the-push">pushes changes of

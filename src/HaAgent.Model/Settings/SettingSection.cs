@@ -43,6 +43,12 @@ public sealed record SettingSection(string Path, SettingScope Scope = SettingSco
     /// <summary>Finds errors that involve several local settings. It is not called for an empty section.</summary>
     public Func<SettingValues, IEnumerable<ConfigurationException>> FindErrors { get; init; } = _ => [];
 
+    /// <summary>
+    /// Reads a feature's options from the whole configuration, or throws <see cref="ConfigurationException"/>. A start
+    /// and a reload call it before they apply anything.
+    /// </summary>
+    public Func<JsonObject, object?> ReadOptions { get; init; } = _ => null;
+
     /// <summary>Like <see cref="FindErrors"/>, but for warnings.</summary>
     public Func<SettingValues, IEnumerable<string>> FindWarnings { get; init; } = _ => [];
 

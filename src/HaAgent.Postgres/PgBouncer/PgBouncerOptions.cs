@@ -96,7 +96,11 @@ public sealed record PgBouncerOptions
 /// <summary>Declares the section <c>haagent.pgbouncer</c>.</summary>
 public static class PgBouncerSchema
 {
-    public static readonly SettingSection Section = new(PgBouncerOptions.Section) { Traits = RejectsEmpty };
+    public static readonly SettingSection Section = new(PgBouncerOptions.Section)
+    {
+        ReadOptions = PgBouncerOptions.Read,
+        Traits = RejectsEmpty,
+    };
 
     /// <summary>The <see href="docs/pgbouncer.md">PgBouncer</see> on this host, or its Unix socket.</summary>
     /// <value>127.0.0.1:6432 with <c>databases_file</c> set</value>

@@ -8,6 +8,9 @@ namespace HaAgent.Runtime.Ports;
 /// </summary>
 public interface IFloatingIp
 {
+    /// <summary>Raised on any thread when an address has moved, or its problem has changed.</summary>
+    event Action? Changed;
+
     /// <summary>The current state, or null if no address is configured. The property does not block.</summary>
     FloatingIpReading? Latest { get; }
 

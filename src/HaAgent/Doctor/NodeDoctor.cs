@@ -2,66 +2,53 @@ using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
-using HaAgent.Dcs.Contracts;
-using HaAgent.Events;
+using HaAgent.Features;
 using HaAgent.Guarding;
-using HaAgent.Logging;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Values;
 using HaAgent.Net;
-using HaAgent.Postgres;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
-using HaAgent.Settings;
 
 namespace HaAgent.Doctor;
-
-/// <summary>The components of the agent that <see cref="NodeDoctor"/> examines.</summary>
-internal sealed record DoctorSubjects(
-    LocalPostgresServer Postgres,
-    IAgentDcs Dcs,
-    IPeers Peers,
-    LeaseGuard Guard,
-    SettingsSource Settings,
-    AgentLog Log,
-    EventJournal Journal,
-    PgBouncerService Poolers
-);
 
 /// <summary>
 /// Takes the measurements of <c>haagentctl doctor</c> that only this node can take. It does nothing until it is asked,
 /// and never involves the HA loop.
 /// </summary>
-internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects subjects, TimeProvider clock)
-    : IDoctorSource
+internal sealed class NodeDoctor(
+    FeatureContext agent,
+    IPeers members,
+    LeaseGuard leaseGuard,
+    PgBouncerService pgBouncer
+) : IDoctorSource
 {
     private const int DcsReads = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    private readonly AgentOptions _startupOptions = startupOptions;
-    private readonly BlockingProbe<ServerDiagnosis> _server = new(clock);
-    private readonly BlockingProbe<DiskUsage[]> _disks = new(clock);
-    private readonly BlockingProbe<CertificateFile[]> _certificates = new(clock);
-    private readonly BlockingProbe<SupportFile[]> _files = new(clock);
+    private readonly BlockingProbe<ServerDiagnosis> _server = new(agent.Clock);
+    private readonly BlockingProbe<DiskUsage[]> _disks = new(agent.Clock);
+    private readonly BlockingProbe<CertificateFile[]> _certificates = new(agent.Clock);
+    private readonly BlockingProbe<SupportFile[]> _files = new(agent.Clock);
     private volatile AgentOptions? _reloadedOptions;
 
-    private AgentOptions Options => _reloadedOptions ?? _startupOptions;
+    private AgentOptions Options => _reloadedOptions ?? agent.Options;
 
     public void ApplyOptions(AgentOptions reloaded) => _reloadedOptions = reloaded;
 
     public async Task<NodeDiagnosis> DiagnoseAsync(NodeStatus status)
     {
-        var postgres = subjects.Postgres.Doctor;
+        var postgres = agent.Postgres.Doctor;
         var others = status.LastCluster?.Members.Where(member => member.Name != status.Name) ?? [];
         var dcs = MeasureDcsAsync(status);
         var server = _server.RunAsync(postgres.QueryServerAsync);
         var disks = _disks.RunAsync(postgres.Files.MeasureDisks);
         var certificates = _certificates.RunAsync(ReadCertificatesAsync);
         var peers = Task.WhenAll(others.Select(DiagnosePeerAsync));
-        var poolers = subjects.Poolers.DiagnoseAsync(status);
+        var poolers = pgBouncer.DiagnoseAsync(status);
         return new NodeDiagnosis(
             status.LastCluster?.LeaderName.Value,
             await dcs,
@@ -72,7 +59,7 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
             await server,
             await disks,
             await certificates,
-            subjects.Journal.Fault,
+            agent.Events.Journal.Fault,
             await poolers
         );
     }
@@ -85,8 +72,8 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
 
     public async Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status) =>
         status.LastCluster?.LeaderName == status.Name
-            ? new([], await subjects.Poolers.RehearsePauseAsync(status))
-            : new(await Task.Run(subjects.Postgres.Doctor.FindReplayBlockersAsync), []);
+            ? new([], await pgBouncer.RehearsePauseAsync(status))
+            : new(await Task.Run(agent.Postgres.Doctor.FindReplayBlockersAsync), []);
 
     private async Task<DcsLatency> MeasureDcsAsync(NodeStatus status)
     {
@@ -98,17 +85,19 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
             [.. HostResolver.Shared.Problems]
         );
         var durations = new List<TimeSpan>();
-        var lastStart = Instant.Now(clock) + (Timeout / 2);
+        var lastStart = Instant.Now(agent.Clock) + (Timeout / 2);
         while (
-            durations.Count < DcsReads && Instant.Now(clock) is var start && (start < lastStart || durations.Count == 0)
+            durations.Count < DcsReads
+            && Instant.Now(agent.Clock) is var start
+            && (start < lastStart || durations.Count == 0)
         )
         {
-            if (await subjects.Dcs.ReadFreshAsync(start + Timeout, CancellationToken.None) is not DcsReading.Available)
+            if (await agent.Dcs.ReadFreshAsync(start + Timeout, CancellationToken.None) is not DcsReading.Available)
             {
-                return limits with { Error = subjects.Dcs.LastFailure };
+                return limits with { Error = agent.Dcs.LastFailure };
             }
 
-            durations.Add(Instant.Now(clock) - start);
+            durations.Add(Instant.Now(agent.Clock) - start);
         }
 
         return limits with
@@ -119,9 +108,9 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
 
     private async Task<PeerDiagnosis> DiagnosePeerAsync(Member member)
     {
-        var replication = subjects.Postgres.Doctor.TestReplicationLoginAsync(member);
-        var rewind = subjects.Postgres.Doctor.TestRewindLoginAsync(member);
-        var readings = await subjects.Peers.PollAsync(
+        var replication = agent.Postgres.Doctor.TestReplicationLoginAsync(member);
+        var rewind = agent.Postgres.Doctor.TestRewindLoginAsync(member);
+        var readings = await members.PollAsync(
             [new PeerAddress(member.Name, member.ApiUrl ?? "")],
             Timeout,
             CancellationToken.None
@@ -138,19 +127,19 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
 
     private FencingState GetFencingState()
     {
-        var guard = subjects.Guard.Latest;
+        var guard = leaseGuard.Latest;
         var mode = Options.Watchdog.Mode;
         return new FencingState(
             guard.IsOff,
             IsGuardMissing: guard.MissingSince is not null,
             Options.Local.GetSection("watchdog") is null ? null : mode.ToString().ToLowerInvariant(),
-            mode == WatchdogMode.Off ? "watchdog.mode is off" : subjects.Guard.Watchdog.DeviceError
+            mode == WatchdogMode.Off ? "watchdog.mode is off" : leaseGuard.Watchdog.DeviceError
         );
     }
 
     private async Task<Measurement<CertificateFile[]>> ReadCertificatesAsync()
     {
-        var postgres = subjects.Postgres.Doctor;
+        var postgres = agent.Postgres.Doctor;
         var files = CertificateFiles
             .Find(Options.Local.Root)
             .Concat(postgres.Files.FindCertificates())
@@ -163,15 +152,15 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
 
     private SupportFile[] ReadSupportFiles()
     {
-        var postgres = subjects.Postgres.Doctor.Files;
+        var postgres = agent.Postgres.Doctor.Files;
         var local = Options.Local;
 
         // The settings come first, so that the redactor knows their secrets when it reads the logs. The logs may also
         // contain secrets that a reload has replaced.
         var redactor = new SecretRedactor();
         redactor.RememberEnvironment(local.GetEnvironment());
-        redactor.MaskConfiguration(_startupOptions.Local.Root);
-        redactor.MaskConfiguration(subjects.Settings.Dynamic);
+        redactor.MaskConfiguration(agent.Options.Local.Root);
+        redactor.MaskConfiguration(agent.Settings.Dynamic);
         var configuration = redactor.MaskConfiguration(local.Root);
         return
         [
@@ -179,7 +168,7 @@ internal sealed class NodeDoctor(AgentOptions startupOptions, DoctorSubjects sub
             Read("environment.txt", () => string.Concat(local.RecognizedVariables.Select(name => name + "\n"))),
             Read("postgresql.conf", () => postgres.DescribeSettings(redactor)),
             Read("pg_hba.conf", () => redactor.RedactText(postgres.ReadHbaRules())),
-            Read("haagent.log", () => redactor.RedactText(subjects.Log.Recent.Render())),
+            Read("haagent.log", () => redactor.RedactText(agent.Log.Recent.Render())),
             Read("postgresql.log", () => redactor.RedactPostgresLog(postgres.ReadLog())),
         ];
     }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
@@ -7,10 +6,7 @@ using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Settings;
-using HaAgent.Routing.FloatingIp;
-using HaAgent.Web.Hosting;
 
 namespace HaAgent.ProcessOptions;
 
@@ -24,15 +20,11 @@ internal sealed record AgentOptions
     public required IDcsBackend Dcs { get; init; }
     public required PostgresOptions Postgres { get; init; }
     public required RestApiOptions Rest { get; init; }
-    public required WebOptions Web { get; init; }
-    public required HaProxyOptions HaProxy { get; init; }
     public required CtlOptions Ctl { get; init; }
-    public PgBouncerOptions? PgBouncer { get; init; }
     public required LogOptions Log { get; init; }
 
     public required EventOptions Events { get; init; }
     public required BootstrapOptions Bootstrap { get; init; }
-    public ImmutableArray<FloatingIpOptions> FloatingIps { get; init; } = [];
     public required string RunDirectory { get; init; }
     public required WatchdogOptions Watchdog { get; init; }
 
@@ -47,18 +39,14 @@ internal sealed record AgentOptions
         var rest = RestApiOptions.Read(root);
         return new AgentOptions
         {
-            Local = local,
+            Local = ValidateFeatures(local),
             Dcs = DcsFactory.Create(sectionName, section, local.Scope, local.Namespace, local.Name.Value),
             Postgres = postgres,
             Rest = rest,
-            Web = WebOptions.Read(root),
-            HaProxy = HaProxyOptions.Read(root),
             Ctl = CtlOptions.Read(root),
-            PgBouncer = PgBouncerOptions.Read(root),
             Log = LogOptions.Read(root),
             Events = EventOptions.Read(root),
             Bootstrap = BootstrapOptions.Read(root),
-            FloatingIps = FloatingIpOptions.Read(root),
             RunDirectory = runDirectory,
             Watchdog = WatchdogOptions.Read(root),
         };
@@ -71,9 +59,6 @@ internal sealed record AgentOptions
     public AgentOptions WithReloadedSections(LocalConfiguration local) =>
         WithCredentials(ValidateForReload(local)) with
         {
-            Web = WebOptions.Read(local.Root),
-            HaProxy = HaProxyOptions.Read(local.Root),
-            FloatingIps = FloatingIpOptions.Read(local.Root),
             Log = LogOptions.Read(local.Root),
             Watchdog = WatchdogOptions.Read(local.Root),
         };
@@ -85,16 +70,25 @@ internal sealed record AgentOptions
     private AgentOptions WithCredentials(LocalConfiguration local) =>
         this with
         {
-            Local = local,
+            Local = ValidateFeatures(local),
             Dcs = DcsSections.Find(local.Root) is var (name, section)
                 ? DcsFactory.Create(name, section, Local.Scope, Local.Namespace, Local.Name.Value)
                 : Dcs,
             Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
             Rest = RestApiOptions.Read(local.Root),
             Ctl = CtlOptions.Read(local.Root),
-            PgBouncer = PgBouncerOptions.Read(local.Root),
             Events = EventOptions.Read(local.Root),
         };
+
+    private static LocalConfiguration ValidateFeatures(LocalConfiguration local)
+    {
+        foreach (var section in local.Schema.Sections)
+        {
+            _ = section.ReadOptions(local.Root);
+        }
+
+        return local;
+    }
 
     private static LocalConfiguration ValidateForReload(LocalConfiguration local)
     {

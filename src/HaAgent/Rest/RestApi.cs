@@ -203,7 +203,8 @@ internal sealed class RestApi : IAsyncDisposable
             _dependencies.LogQueueLength(),
             _dependencies.LogRecordsLost(),
             _dependencies.DcsRoundTrips(),
-            _tls.Current?.NotAfter
+            _tls.Current?.NotAfter,
+            _dependencies.Metrics
         );
 
     private async Task<HttpServer> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)

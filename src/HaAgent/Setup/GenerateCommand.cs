@@ -9,6 +9,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.Postgres.Introspection;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Setup;
 

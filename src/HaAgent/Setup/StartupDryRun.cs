@@ -5,29 +5,24 @@ using HaAgent.Configuration.Options;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
+using HaAgent.Features;
 using HaAgent.Guarding;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
-using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
-using HaAgent.Routing.FloatingIp;
-using HaAgent.Routing.HaProxy;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
-using HaAgent.Web.Hosting;
 
 namespace HaAgent.Setup;
 
 /// <summary>The findings of <see cref="StartupDryRun"/>.</summary>
-/// <param name="Problems">Errors that would prevent a start, or the use of a floating IP address.</param>
+/// <param name="Problems">Errors that would prevent a start, or the use of a configured feature.</param>
 /// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
 internal sealed record StartupDryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings)
 {
     /// <summary>The backend of the DCS section, or null if that section is missing or has errors.</summary>
     public IDcsBackend? Dcs { get; init; }
-
-    /// <summary>The section <c>haagent.pgbouncer</c>, or null if it is missing or has errors.</summary>
-    public PgBouncerOptions? PgBouncer { get; init; }
 }
 
 /// <summary>
@@ -57,11 +52,7 @@ internal static class StartupDryRun
         var dcs = ReadDcs(local, errors);
         var isDcsValid = errors.Count == errorsBeforeDcs;
         warnings.AddRange(ReadCollectingErrors(local.Root, RestApiOptions.Read, errors: [])?.Notices ?? []);
-        ReadCollectingErrors(local.Root, WebOptions.Read, errors);
         ReadCollectingErrors(local.Root, EventOptions.Read, errors);
-        var errorsBeforePoolers = errors.Count;
-        var poolers = ReadCollectingErrors(local.Root, PgBouncerOptions.Read, errors);
-        poolers = errors.Count == errorsBeforePoolers ? poolers : null;
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
         {
             errors.Add(new ConfigurationException(rejected.Problem));
@@ -83,9 +74,11 @@ internal static class StartupDryRun
             warnings.AddRange(bootstrap.Warnings);
         }
 
-        var haProxy = ReadCollectingErrors(local.Root, HaProxyOptions.Read, errors) ?? HaProxyOptions.None;
-        warnings.AddRange(await HaProxyPreflight.GetWarningsAsync(haProxy, local, ignoreListenPort, cancellationToken));
-        warnings.AddRange(CheckFloatingIps(local.Root, hasLocalPooler: poolers?.Address is not null, errors));
+        foreach (var feature in AgentFeatures.All)
+        {
+            await CheckFeatureAsync(feature, new(local, ignoreListenPort, errors, warnings), cancellationToken);
+        }
+
         warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =
         [
@@ -95,11 +88,7 @@ internal static class StartupDryRun
                 .Select(error => error.Message)
                 .Distinct(),
         ];
-        return new(problems, [.. warnings.Select(warning => "warning: " + warning)])
-        {
-            Dcs = isDcsValid ? dcs : null,
-            PgBouncer = poolers,
-        };
+        return new(problems, [.. warnings.Select(warning => "warning: " + warning)]) { Dcs = isDcsValid ? dcs : null };
     }
 
     private static IDcsBackend? ReadDcs(LocalConfiguration local, List<ConfigurationException> errors)
@@ -117,19 +106,25 @@ internal static class StartupDryRun
         );
     }
 
-    private static IEnumerable<string> CheckFloatingIps(
-        JsonObject root,
-        bool hasLocalPooler,
-        List<ConfigurationException> errors
+    private static async Task CheckFeatureAsync(
+        IAgentFeature feature,
+        FeatureCheck check,
+        CancellationToken cancellationToken
     )
     {
-        if (ReadCollectingErrors(root, FloatingIpOptions.Read, errors) is not { IsDefault: false } addresses)
+        foreach (var section in feature.Sections)
         {
-            return [];
+            ReadCollectingErrors(check.Local.Root, section.ReadOptions, check.Errors);
         }
 
-        errors.AddRange(addresses.Select(FloatingIpChecks.FindError).OfType<ConfigurationException>());
-        return addresses.SelectMany(address => FloatingIpChecks.GetWarnings(root, address, hasLocalPooler)).Distinct();
+        try
+        {
+            await feature.CheckAsync(check, cancellationToken);
+        }
+        catch (ConfigurationException error)
+        {
+            check.Errors.Add(error);
+        }
     }
 
     private static IEnumerable<string> GetAgentWarnings(JsonObject root)

@@ -2,7 +2,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.ProcessOptions;
-using HaAgent.Routing.PgBouncer;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Setup;
@@ -34,13 +34,6 @@ internal static class ValidateCommand
             var newErrors = check.Errors.Where(error => !ConfigurationValidator.IsReported(errors, error)).ToList();
             errors = errors.AddRange(newErrors.Select(error => error.Message));
             warnings = warnings.AddRange(check.Warnings.Select(warning => "warning: " + warning));
-        }
-
-        if (dryRun.PgBouncer is { } poolers)
-        {
-            var findings = await PoolerCheck.RunAsync(poolers, BoottimeTimeProvider.Instance, CancellationToken.None);
-            errors = errors.AddRange(findings.Where(finding => finding.IsError).Select(finding => $"{finding}"));
-            warnings = warnings.AddRange(findings.Where(finding => !finding.IsError).Select(finding => $"{finding}"));
         }
 
         foreach (var text in errors.Concat(dryRun.Problems).Concat(warnings))

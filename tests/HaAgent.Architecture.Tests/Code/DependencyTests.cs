@@ -3,6 +3,7 @@ using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
 using HaAgent.Architecture.Tests.Sources;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace HaAgent.Architecture.Tests.Code;
 
@@ -93,6 +94,23 @@ public class DependencyTests
     private static bool IsOnLeasePath(SourceFile file) =>
         file.Project is "HaAgent.Core" or "HaAgent.Runtime" or "HaAgent.Dcs" or "HaAgent.Guard" or "HaAgent.Postgres"
         || file.Path.StartsWith("src/HaAgent/Guarding/", StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("Routing/FloatingIp")]
+    [InlineData("Routing/HaProxy")]
+    [InlineData("Web")]
+    public void OnlyTheFeatureListUsesTheFolderOfAFeature(string folder)
+    {
+        var name = folder.Replace('/', '.');
+        var users = SourceFile
+            .All.Where(file => file.Project == "HaAgent")
+            .Where(file => !file.Path.StartsWith($"src/HaAgent/{folder}/", StringComparison.Ordinal))
+            .Where(file =>
+                file.Find<QualifiedNameSyntax>()
+                    .Any(used => $".{used}.".Contains($".{name}.", StringComparison.Ordinal))
+            );
+        Assert.Equal(["src/HaAgent/Registration/AgentFeatures.cs"], users.Select(file => file.Path));
+    }
 
     [Fact]
     public void PackagesHaveAnExactVersionAndAreDocumented()

@@ -3,7 +3,7 @@ using HaAgent.Configuration.Ctl;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
 using HaAgent.Dcs;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Configuration.Tests.Local;

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Configuration.Tests.Local;
 

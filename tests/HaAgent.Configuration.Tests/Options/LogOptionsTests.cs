@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Tests.Options;

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Formats;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 using HaAgent.Testing.Postgres;
 

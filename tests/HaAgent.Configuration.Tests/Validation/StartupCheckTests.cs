@@ -6,7 +6,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Configuration.Tests.Validation;

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Configuration.Tests.Validation;
 

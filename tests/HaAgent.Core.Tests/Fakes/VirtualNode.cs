@@ -135,6 +135,12 @@ internal sealed class ParsingSettingsSource(string config) : ISettingsSource
 /// <summary>Floating IP addresses whose state and removal the test controls.</summary>
 internal sealed class FakeFloatingIp : IFloatingIp
 {
+    public event Action? Changed
+    {
+        add { }
+        remove { }
+    }
+
     public FloatingIpReading? Latest { get; set; }
 
     public Task Removal { get; set; } = Task.CompletedTask;

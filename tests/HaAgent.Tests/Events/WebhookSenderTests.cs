@@ -6,7 +6,7 @@ using HaAgent.Configuration.Yaml;
 using HaAgent.Events;
 using HaAgent.Model.Events;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;

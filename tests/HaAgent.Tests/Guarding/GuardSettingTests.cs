@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Guarding;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Testing;
 
 namespace HaAgent.Tests.Guarding;

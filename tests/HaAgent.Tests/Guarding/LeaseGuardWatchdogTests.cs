@@ -3,7 +3,7 @@ using HaAgent.Guarding;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Platform;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -2,6 +2,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 

@@ -4,6 +4,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;

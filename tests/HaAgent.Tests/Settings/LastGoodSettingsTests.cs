@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;

@@ -3,6 +3,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Model.Cluster;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;

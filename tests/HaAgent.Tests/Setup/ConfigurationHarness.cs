@@ -6,6 +6,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Settings;
 using HaAgent.Setup;
 using HaAgent.Setup.Validation;

@@ -2,7 +2,7 @@ using System.Text;
 using CsCheck;
 using HaAgent.Configuration.Generating;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Tests.Setup;
 

@@ -1,6 +1,6 @@
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Tests.Setup;

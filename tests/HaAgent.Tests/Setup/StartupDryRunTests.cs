@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Formats;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Setup;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;

@@ -3,6 +3,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
+using HaAgent.Rest.Metrics;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 
@@ -20,6 +21,9 @@ internal sealed record RestDependencies
 
     /// <summary>The endpoints that features add.</summary>
     public IReadOnlyList<IRestEndpoints> Endpoints { get; init; } = [];
+
+    /// <summary>Writes the metrics that features add.</summary>
+    public FeatureMetrics Metrics { get; init; } = static (_, _) => { };
 
     /// <summary>Attributes a coming change in the DCS, given by its subject, to a client.</summary>
     public Action<string, RequestOrigin> NoteRequest { get; init; } = static (_, _) => { };

@@ -15,8 +15,12 @@ internal sealed record ProcessStatistics(
     int LogQueueLength,
     long LogRecordsLost,
     DelayHistogram DcsRoundTrips,
-    DateTimeOffset? CertificateExpiry
+    DateTimeOffset? CertificateExpiry,
+    FeatureMetrics Features
 );
+
+/// <summary>Writes a feature's metrics. The text is reused until the HA loop publishes another status.</summary>
+internal delegate void FeatureMetrics(MetricsWriter metrics, NodeStatus status);
 
 /// <summary>Writes the <c>haagent_*</c> metrics, which Patroni does not have.</summary>
 internal static class HaAgentMetrics
@@ -32,7 +36,6 @@ internal static class HaAgentMetrics
             Format(GetGuardState(status?.Guard)),
             "Values: 0=off, 1=watching, 2=missing, 3=fired"
         );
-        WriteFloatingIp(metrics, status?.FloatingIp);
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
         WriteRecreatedSlots(metrics, status);
         WriteReplicationLag(metrics, status?.ReplicationLag);
@@ -69,10 +72,13 @@ internal static class HaAgentMetrics
             Format(status?.Postgres.UnarchivedWalFiles ?? 0)
         );
         WriteFaults(metrics, status);
-        WritePooler(metrics, status?.Pooler);
         WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
         WriteTiming(metrics, status);
         WriteProcess(metrics, process);
+        if (status is not null)
+        {
+            process.Features(metrics, status);
+        }
     }
 
     private static void WriteFaults(MetricsWriter metrics, NodeStatus? status) =>
@@ -85,33 +91,6 @@ internal static class HaAgentMetrics
                 .Where(fault => fault != WriteFault.None)
                 .Select(fault => (fault.ToLabel(), fault == status?.WriteFault ? "1" : "0"))
         );
-
-    private static void WritePooler(MetricsWriter metrics, PoolerReading? pooler)
-    {
-        if (pooler is null)
-        {
-            return;
-        }
-
-        metrics.WriteFlag("haagent_pgbouncer_up", "Value is 1 while the PgBouncer on this host responds.", pooler.IsUp);
-        metrics.WriteFlag(
-            "haagent_pgbouncer_follows_leader",
-            "Value is 1 while the PgBouncer on this host is known to point to the leader.",
-            pooler.FollowsLeader
-        );
-    }
-
-    private static void WriteFloatingIp(MetricsWriter metrics, FloatingIpReading? reading)
-    {
-        if (reading is not null)
-        {
-            metrics.WriteFlag(
-                "haagent_floating_ip_held",
-                "Value is 1 while this host has all floating IP addresses.",
-                reading.IsHeld
-            );
-        }
-    }
 
     private static void WriteLease(MetricsWriter metrics, NodeStatus? status)
     {

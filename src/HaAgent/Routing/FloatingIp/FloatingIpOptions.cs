@@ -53,7 +53,10 @@ internal static class FloatingIpSchema
         .Select(Parse)
         .Where(IsAssignable, "cannot move between hosts. Use a unicast address in the subnet of the members");
 
-    internal static readonly SettingSection Section = new(FloatingIpOptions.Section);
+    internal static readonly SettingSection Section = new(FloatingIpOptions.Section)
+    {
+        ReadOptions = root => FloatingIpOptions.Read(root),
+    };
 
     /// <summary>
     /// The <see href="docs/floating-ip.md">floating IP addresses</see> that the primary holds. One address needs no

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using HaAgent.Configuration.Options;
 using HaAgent.Core.Node;
 using HaAgent.Events;
 using HaAgent.Linux;
@@ -31,20 +30,12 @@ internal sealed class FloatingIpService : IFloatingIp
     private TaskCompletionSource? _removal;
     private int _wakeDescriptor = -1;
 
-    public FloatingIpService(
-        ImmutableArray<FloatingIpOptions> options,
-        StatusCache statusCache,
-        RoutingProgress routing,
-        TimeProvider clock,
-        ILogger logger
-    )
+    public FloatingIpService(StatusCache statusCache, RoutingProgress routing, TimeProvider clock, ILogger logger)
     {
         (_routing, _clock, _logger) = (routing, clock, logger);
         statusCache.Published += OnPublished;
-        ApplyOptions(options);
     }
 
-    /// <summary>Raised on the service's thread when an address has moved, or its problem has changed.</summary>
     public event Action? Changed;
 
     public FloatingIpReading? Latest

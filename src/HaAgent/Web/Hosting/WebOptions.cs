@@ -43,7 +43,11 @@ internal sealed record WebOptions
 /// <summary>Declares the section <c>haagent.web</c>.</summary>
 internal static class WebSchema
 {
-    internal static readonly SettingSection Section = new("haagent.web") { VariablePrefix = "WEB_" };
+    internal static readonly SettingSection Section = new("haagent.web")
+    {
+        ReadOptions = WebOptions.Read,
+        VariablePrefix = "WEB_",
+    };
 
     /// <summary>
     /// Serves the <see href="docs/web.md">web page</see> on this address, with the TLS and access rules of

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Tests.Settings.Reference;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 
 namespace HaAgent.Tests.Settings.Reference;
 

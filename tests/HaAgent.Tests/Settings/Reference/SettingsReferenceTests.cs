@@ -3,7 +3,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
-using HaAgent.ProcessOptions;
+using HaAgent.Registration;
 using HaAgent.Testing;
 using HaAgent.Tests.Setup;
 

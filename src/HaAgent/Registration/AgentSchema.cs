@@ -4,12 +4,9 @@ using HaAgent.Dcs;
 using HaAgent.Events;
 using HaAgent.Guarding;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.PgBouncer;
 using HaAgent.Postgres.Settings;
-using HaAgent.Routing.FloatingIp;
-using HaAgent.Web.Hosting;
 
-namespace HaAgent.ProcessOptions;
+namespace HaAgent.Registration;
 
 /// <summary>Composes the agent's local configuration from the sections of its features.</summary>
 internal static class AgentSchema
@@ -31,10 +28,7 @@ internal static class AgentSchema
             LogSchema.Section,
             JournalSchema.Section,
             WebhookSchema.Section,
-            WebSchema.Section,
-            HaProxySchema.Section,
-            FloatingIpSchema.Section,
-            .. PgBouncerSchema.Sections,
+            .. AgentFeatures.All.SelectMany(feature => feature.Sections),
             .. UnsupportedSchema.Sections,
         ]
     );

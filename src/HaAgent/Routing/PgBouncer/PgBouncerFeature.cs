@@ -1,0 +1,62 @@
+using HaAgent.Features;
+using HaAgent.Model.Settings;
+using HaAgent.Platform;
+using HaAgent.Postgres.PgBouncer;
+using HaAgent.ProcessOptions;
+using HaAgent.Rest.Metrics;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace HaAgent.Routing.PgBouncer;
+
+/// <summary>Pausing, repointing and resuming PgBouncer; see docs/pgbouncer.md.</summary>
+internal sealed class PgBouncerFeature : IAgentFeature
+{
+    public IEnumerable<SettingSection> Sections => PgBouncerSchema.Sections;
+
+    public async Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken)
+    {
+        if (PgBouncerOptions.Read(check.Local.Root) is not { } options)
+        {
+            return;
+        }
+
+        var findings = await PoolerCheck.RunAsync(options, BoottimeTimeProvider.Instance, cancellationToken);
+        var messages = findings.ToLookup(finding => finding.IsError, finding => finding.Message);
+        check.Errors.AddRange(messages[true].Select(message => new ConfigurationException(message)));
+        check.Warnings.AddRange(messages[false]);
+    }
+
+    public void AddServices(IServiceCollection services, FeatureContext agent)
+    {
+        var logger = agent.Log.CreateLogger(PgBouncerLog.Category);
+        var poolers = new PgBouncerService(
+            new(agent.Dcs, agent.Status, agent.Clock, logger) { Progress = agent.Events.Routing }
+        );
+        services.AddSingleton(poolers);
+        services.AddSingleton<IConnectionPoolers>(poolers);
+        services.AddSingleton<FeatureMetrics>(WriteMetrics);
+        services.AddSingleton<IHostedService>(
+            new FeatureService(agent, Apply, poolers.DisposeAsync) { UsesCredentials = true }
+        );
+
+        void Apply(AgentOptions options) => poolers.Apply(PgBouncerOptions.Read(options.Local.Root));
+    }
+
+    private static void WriteMetrics(MetricsWriter metrics, NodeStatus status)
+    {
+        if (status.Pooler is not { } pooler)
+        {
+            return;
+        }
+
+        metrics.WriteFlag("haagent_pgbouncer_up", "Value is 1 while the PgBouncer on this host responds.", pooler.IsUp);
+        metrics.WriteFlag(
+            "haagent_pgbouncer_follows_leader",
+            "Value is 1 while the PgBouncer on this host is known to point to the leader.",
+            pooler.FollowsLeader
+        );
+    }
+}
