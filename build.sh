@@ -202,7 +202,7 @@ compile_build_program() {
 }
 
 if [[ $* == clean ]]; then
-  rm -rf artifacts {src,tests,eng}/*/{bin,obj}
+  rm -rf artifacts {src,tests,tools,eng}/*/{bin,obj}
   exit
 fi
 find_sdk

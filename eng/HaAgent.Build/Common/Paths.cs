@@ -27,11 +27,10 @@ internal static class Paths
             .Order(StringComparer.Ordinal)
             .Concat([Path.Join(Root, "global.json"), Path.Join(Root, ".editorconfig")]);
 
-    /// <summary>
-    /// Returns the path of the executable that a Release build of a project in <c>tests</c> produces.
-    /// </summary>
-    public static string GetExecutable(string project, string? root = null) =>
-        Path.Join(root ?? Root, "tests", project, "bin/Release/net10.0", project);
+    /// <summary>Returns the path of the executable that a Release build of a project produces.</summary>
+    /// <param name="project">The project's directory, either absolute or relative to the repository.</param>
+    public static string GetExecutable(string project) =>
+        Path.Combine(Root, project, "bin/Release/net10.0", Path.GetFileName(project));
 
     public static string ToRelative(string path) => Path.GetRelativePath(Root, path);
 

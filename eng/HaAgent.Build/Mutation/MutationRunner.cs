@@ -155,7 +155,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
-            new Invocation(Paths.GetExecutable(Simulator, SourceCopy), arguments)
+            new Invocation(Paths.GetExecutable(Project), arguments)
             {
                 LogFile = log,
                 IdlePriority = idlePriority,

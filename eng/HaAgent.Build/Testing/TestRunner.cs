@@ -94,7 +94,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
     }
 
     private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>
-        new(Paths.GetExecutable(suite.Project), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
+        new(Paths.GetExecutable($"tests/{suite.Project}"), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
         {
             Environment = RuntimeSettings.SetItems(suite.Environment).Add("HAAGENT_TEST_LOGS", results),
             LogFile = Path.Join(results, "output.log"),

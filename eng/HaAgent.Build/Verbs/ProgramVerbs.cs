@@ -19,7 +19,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         string[] arguments = ["--dcs", dcs, .. flags];
         await DownloadConsulIfNamedAsync(arguments);
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync("HaAgent.Demo", arguments);
+        return await BuildAndRunAsync("tools/HaAgent.Demo", arguments);
     }
 
     public async Task<int> BenchAsync(string[] arguments, bool inMemory = false)
@@ -30,12 +30,12 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
             await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         }
 
-        return await BuildAndRunAsync("HaAgent.Bench", arguments, inMemory);
+        return await BuildAndRunAsync("tools/HaAgent.Bench", arguments, inMemory);
     }
 
     public async Task<int> SimulateAsync(string[] arguments)
     {
-        const string Project = "HaAgent.Simulation";
+        const string Project = "tests/HaAgent.Simulation";
         _ = int.TryParse(arguments.FirstOrDefault(), CultureInfo.InvariantCulture, out var histories);
         if (histories < NativeSimulationThreshold)
         {
@@ -45,10 +45,10 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         var output = Path.Join(Paths.Artifacts, "simulator");
         await using (var dotnet = new DotNet())
         {
-            await dotnet.PublishNativeAsync($"tests/{Project}", TargetArchitecture.Amd64, output, cancellation);
+            await dotnet.PublishNativeAsync(Project, TargetArchitecture.Amd64, output, cancellation);
         }
 
-        return await RunAsync(Path.Join(output, Project), arguments);
+        return await RunAsync(Path.Join(output, Path.GetFileName(Project)), arguments);
     }
 
     private Task DownloadConsulIfNamedAsync(string[] arguments) =>
@@ -58,7 +58,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
     private async Task<int> BuildAndRunAsync(string project, string[] arguments, bool inMemory = false)
     {
-        await DotNet.BuildAsync($"tests/{project}", cancellation);
+        await DotNet.BuildAsync(project, cancellation);
         return await RunAsync(Paths.GetExecutable(project), arguments, inMemory);
     }
 

@@ -11,6 +11,7 @@ public partial class VocabularyTests
     [
         "src",
         "tests",
+        "tools",
         "eng",
         "docs",
         "packaging",

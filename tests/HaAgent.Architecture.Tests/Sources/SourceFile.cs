@@ -8,7 +8,7 @@ namespace HaAgent.Architecture.Tests.Sources;
 /// <param name="Path">The path relative to the root of the repository.</param>
 internal sealed record SourceFile(string Path, string Text)
 {
-    private static readonly string[] SourceDirectories = ["src", "tests", "eng"];
+    private static readonly string[] SourceDirectories = ["src", "tests", "tools", "eng"];
 
     /// <summary>All hand-written C# files of the repository.</summary>
     public static IReadOnlyList<SourceFile> All { get; } =

@@ -18,7 +18,7 @@ public static class AgentBinaries
 
     private static readonly Lazy<string> ManagedAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
 
-    private static readonly Lazy<string> DemoFile = new(() => PrepareManaged("tests/HaAgent.Demo", "HaAgent.Demo"));
+    private static readonly Lazy<string> DemoFile = new(() => PrepareManaged("tools/HaAgent.Demo", "HaAgent.Demo"));
 
     private static readonly Lazy<string> RuntimeRoot = new(FindAccessibleRuntime);
 
