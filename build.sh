@@ -49,13 +49,28 @@ need_linker() {
   need zlib1g-dev /usr/include/zlib.h
 }
 
+# Consul is downloaded from an older Debian release, whose signature apt verifies.
+need_consul() {
+  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
+}
+
 need_cluster() {
   need_postgresql
   need etcd-server etcd
   need etcd-client etcdctl
   need haproxy haproxy
   need pgbouncer pgbouncer
-  need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg # for the download of Consul
+  need_consul
+}
+
+# The options are those of the verb "demo".
+need_demo() {
+  need_postgresql
+  need haproxy haproxy
+  [[ $* == *consul* ]] || need etcd-server etcd
+  [[ "$* ${HAAGENT_TEST_DCS:-}" != *consul* ]] || need_consul
+  [[ $* != *--switchover* ]] || need pgbouncer pgbouncer
+  [[ $* != *--native* ]] || need_linker
 }
 
 need_test_tools() {
@@ -135,7 +150,7 @@ find_missing_packages() {
     *' --help '* | *' -h '*) ;;
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
-    'demo '*) need_linker && need_cluster ;;
+    'demo '*) need_demo "$@" ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'bench clients '*) need iputils-arping arping ;;&
@@ -175,7 +190,7 @@ provide_packages() {
     die "some packages are missing. Install them with:
   sudo apt-get update && sudo apt-get install --yes --no-install-recommends ${missing[*]}"
   fi
-  echo "Installing ${missing[*]}"
+  echo "Installing ${missing[*]} ..."
   install_packages "${missing[@]}"
 }
 
@@ -195,6 +210,7 @@ find_sdk() {
 
 compile_build_program() {
   local output
+  [[ -d artifacts/build ]] || echo 'Compiling the build program ...' >&2
   # The analyzers check this project when the solution is built.
   output=$(dotnet build eng/HaAgent.Build --configuration Release --verbosity quiet -terminalLogger:off \
     --artifacts-path artifacts/build -p:RunAnalyzers=false </dev/null 2>&1) ||

@@ -54,7 +54,7 @@ jobs:
           name: test-results
           path: artifacts/test-results
 
-  # The quick tier does not compile the native executables. The demo does, and fails over with them.
+  # The quick tier does not compile the native executables, so this job also fails over with them.
   demo:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -71,8 +71,11 @@ jobs:
       - name: Run the failover demo
         run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover
 
+      - name: Run the failover demo with the native executables
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover --native
+
       - name: Run the failover demo on Consul
-        run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover --dcs consul
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover --native --dcs consul
 
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

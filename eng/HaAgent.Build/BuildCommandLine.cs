@@ -80,19 +80,21 @@ internal static class BuildCommandLine
         {
             Description = "Switch over while pgbench runs through PgBouncer, print what it noticed, and exit.",
         };
+        var native = new Option<bool>("--native")
+        {
+            Description = "Run the native executables, as released. Compiling them takes several minutes.",
+        };
         var dcs = CreateDcsOption();
         Option<bool>[] modes = [failover, switchover];
         return CreateVerb(
                 "demo",
                 "Run three nodes with a DCS and HAProxy on this machine until Ctrl-C.",
                 failover,
-                switchover,
-                dcs
-            )
+                switchover, native, dcs)
             .WithAction(result =>
                 programs.DemoAsync(
                     modes.Where(mode => result.GetValue(mode)).Select(mode => mode.Name),
-                    result.GetRequiredValue(dcs)
+                    result.GetRequiredValue(dcs), result.GetValue(native)
                 )
             );
     }

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Globalization;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
@@ -14,11 +16,20 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
     /// </summary>
     private const int NativeSimulationThreshold = 1000;
 
-    public async Task<int> DemoAsync(IEnumerable<string> flags, string dcs)
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(15);
+
+    /// <summary>The variables that select the native executables. Without them, the ordinary build runs.</summary>
+    private ImmutableDictionary<string, string> _environment = [];
+
+    public async Task<int> DemoAsync(IEnumerable<string> flags, string dcs, bool native)
     {
         string[] arguments = ["--dcs", dcs, .. flags];
         await DownloadConsulIfNamedAsync(arguments);
-        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        if (native)
+        {
+            await UseNativeProgramsAsync();
+        }
+
         return await BuildAndRunAsync("tools/HaAgent.Demo", arguments);
     }
 
@@ -27,7 +38,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         await DownloadConsulIfNamedAsync(arguments);
         if (!arguments.Contains("--bin") && !arguments.Contains("--list"))
         {
-            await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+            await UseNativeProgramsAsync();
         }
 
         return await BuildAndRunAsync("tools/HaAgent.Bench", arguments, inMemory);
@@ -51,6 +62,23 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         return await RunAsync(Path.Join(output, Path.GetFileName(Project)), arguments);
     }
 
+    private static async Task ShowProgressAsync(Task compilation)
+    {
+        var stopwatch = Stopwatch.StartNew();
+        while (await Task.WhenAny(compilation, Task.Delay(ProgressInterval)) != compilation)
+        {
+            await Console.Error.WriteLineAsync($"  still compiling after {stopwatch.Elapsed.TotalSeconds:0} s");
+        }
+
+        await compilation;
+    }
+
+    private async Task UseNativeProgramsAsync()
+    {
+        await ShowProgressAsync(NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation));
+        _environment = NativePrograms.Environment;
+    }
+
     private Task DownloadConsulIfNamedAsync(string[] arguments) =>
         arguments.Any(argument => argument.Split(',').Contains("consul"))
             ? ConsulDownload.EnsureAsync(cancellation)
@@ -58,14 +86,20 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
     private async Task<int> BuildAndRunAsync(string project, string[] arguments, bool inMemory = false)
     {
-        await DotNet.BuildAsync(project, cancellation);
+        await Console.Error.WriteLineAsync($"Compiling {project} and the projects that it needs ...");
+        await using (var dotnet = new DotNet())
+        {
+            // The next build with analyzers compiles these projects again, so no finding is missed.
+            await ShowProgressAsync(dotnet.CompileAsync(["build", project, "-p:RunAnalyzers=false"], cancellation));
+        }
+
         return await RunAsync(Paths.GetExecutable(project), arguments, inMemory);
     }
 
     private async Task<int> RunAsync(string program, string[] arguments, bool inMemory = false)
     {
         await using var scope = new ProcessScope(inMemory);
-        var invocation = new Invocation(program, arguments) { Environment = NativePrograms.Environment };
+        var invocation = new Invocation(program, arguments) { Environment = _environment };
         var exitCode = await scope.RunAsync(invocation, cancellation);
         return await scope.FindLeakedProcessesAsync() is { Count: > 0 } leftovers
             ? throw new BuildException($"These processes were left running:\n{string.Join('\n', leftovers)}")
