@@ -1,5 +1,5 @@
 # Prometheus alert rules for HaAgent. They apply to any number of clusters, which the label "scope" distinguishes.
-# Each runbook_url is relative to HaAgent's source tree. docs/monitoring.md shows how to make it a link.
+# Each runbook_url is relative to /usr/share/doc/haagent. docs/monitoring.md shows how to make it a link.
 groups:
   - name: haagent
     rules:

@@ -58,6 +58,9 @@ fi
 %dir /usr/share/doc/haagent
 %doc /usr/share/doc/haagent/changelog.gz
 %doc /usr/share/doc/haagent/sbom.cdx.json
+%doc /usr/share/doc/haagent/*.md
+%doc /usr/share/doc/haagent/docs
+%doc /usr/share/doc/haagent/packaging
 %license /usr/share/doc/haagent/copyright
 %license /usr/share/doc/haagent/*-notices.txt
 

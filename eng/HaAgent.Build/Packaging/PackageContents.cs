@@ -39,6 +39,7 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         tree.AddText($"{_usr}lib/systemd/system/haagent-pgbouncer.service", SystemdUnits.CreateFollowerService(prefix));
         AddCompletions("haagent", "haagentctl");
         AddDocuments(build);
+        AddManual();
         if (format != PackageFormat.Tar)
         {
             tree.AddDirectory("etc/haagent");
@@ -125,6 +126,19 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
             var name = runtime.Id.Split('.')[1].ToLowerInvariant();
             tree.AddText($"{directory}/{name}-notices.txt", notices.ReplaceLineEndings("\n"));
         }
+    }
+
+    /// <summary>Adds the manual in the layout of the repository, because examples and messages cite it so.</summary>
+    private void AddManual()
+    {
+        var directory = $"{_usr}share/doc/{MainPackage}";
+        foreach (var file in Paths.GetSourceFiles("docs").Select(Paths.ToRelative).Concat(["README.md", "SECURITY.md"]))
+        {
+            tree.AddFile($"{directory}/{file}", Path.Join(Paths.Root, file));
+        }
+
+        // The pages link to the examples and to the monitoring files.
+        tree.AddLink($"{directory}/packaging", "../../haagent");
     }
 
     private void AddDebianFiles(string package, string service)
