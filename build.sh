@@ -151,6 +151,7 @@ find_missing_packages() {
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'demo '*) need_demo "$@" ;;
+    'screenshot '*) need_demo && need_browser ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'bench clients '*) need iputils-arping arping ;;&

@@ -65,7 +65,8 @@ internal static class BuildCommandLine
             CreateVerb("settings", "Regenerate docs/settings.md and the JSON Schema.")
                 .WithAction(_ => suites.WriteSettingsAsync()),
             CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
-            CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
+            CreateVerb("screenshot", "Regenerate docs/images/web-page.png.").WithAction(_ => programs.ScreenshotAsync()),
+CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
             CreateVerb("clean", "Remove all build output."), // implemented in build.sh
         };
     }
@@ -164,7 +165,7 @@ internal static class BuildCommandLine
             CreateFixedVerb("renewals", "Lease renewals on an overloaded agent (10 minutes).", SoakSuites.Renewals)
         );
         soak.Add(CreateFixedVerb("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
-        soak.Add(CreateFixedVerb("incidents", "The diagnosis of twenty incidents. Needs root.", SoakSuites.Incidents));
+        soak.Add(CreateFixedVerb("incidents", "The messages for twenty incidents. Needs root.", SoakSuites.Incidents));
         soak.Add(
             CreateSeededVerb("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults)
         );

@@ -51,6 +51,7 @@ internal static class SoakSuites
     private static TestSuite SelectTests(string name) =>
         Suites.NativeEndToEnd.WithArguments("-method", $"*{name}*") with
         {
+            PrintsMeasurements = true,
             Timeout = TimeSpan.FromHours(3),
         };
 }

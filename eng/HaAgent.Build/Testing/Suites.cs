@@ -42,7 +42,7 @@ internal static class Suites
         new(EndToEnd.Project)
         {
             Environment = NativePrograms.Environment,
-            PrintsMeasurements = true,
+            
             Timeout = TimeSpan.FromHours(1),
         };
 

@@ -33,6 +33,8 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync("tools/HaAgent.Demo", arguments);
     }
 
+    public Task<int> ScreenshotAsync() => BuildAndRunAsync("tools/HaAgent.Screenshot", []);
+
     public async Task<int> BenchAsync(string[] arguments, bool inMemory = false)
     {
         await DownloadConsulIfNamedAsync(arguments);

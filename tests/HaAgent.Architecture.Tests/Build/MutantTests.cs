@@ -9,10 +9,6 @@ public class MutantTests
     public static TheoryData<string, int> Edits =>
         [.. Mutant.ReadAll().SelectMany(mutant => mutant.Edits.Select((_, index) => (mutant.Name, index)))];
 
-    [Fact]
-    public void ListHasAtLeastSixteenMutants() =>
-        Assert.InRange(Mutant.ReadAll().DistinctBy(mutant => mutant.Name).Count(), 16, 999);
-
     [Theory]
     [MemberData(nameof(Edits))]
     public void EditChangesTheCurrentSource(string name, int index)

@@ -16,7 +16,7 @@ public class NewClusterTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "time to bootstrap a healthy three-node cluster",
             TimeProvider.System.GetElapsedTime(started),
-            "goal 4 s"
+            "4 s"
         );
 
         await AssertWritableAsync(leader.Name);

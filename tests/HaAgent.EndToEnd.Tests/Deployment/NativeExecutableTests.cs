@@ -14,9 +14,7 @@ public class NativeExecutableTests : ClusterTestBase
 
     private const int MaxResidentMebibytes = 64;
 
-    /// <summary>
-    /// Three times the goal of 17 ms, because cold caches on a busy machine increase even the CPU time.
-    /// </summary>
+    /// <summary>Generous, because cold caches on a busy machine increase even the CPU time.</summary>
     private static readonly TimeSpan MaxCpuTimePerCycle = TimeSpan.FromMilliseconds(50);
 
     public NativeExecutableTests() =>
@@ -45,35 +43,24 @@ public class NativeExecutableTests : ClusterTestBase
         Assert.Matches(@"^haagentctl version (?!0\.0\.0)\d+\.\d+\.\d+", ctl.Out);
     }
 
+    /// <summary>Detects large regressions. <c>./build.sh bench footprint</c> measures the actual use.</summary>
     [Fact]
-    public async Task StaysWithinCpuAndMemoryLimits()
+    public async Task IdleLeaderUsesAtMost64MiBAnd50MsOfCpuPerCycle()
     {
         var leader = await StartAsync(new ClusterOptions { UseWitness = false });
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
         var list = await Cluster.Ctl.RunAsync(["list", "-f", "json"]);
         Assert.True(list.ExitCode == 0, list.Err);
         Assert.Contains($"\"Member\": \"{leader.Name}\"", list.Out, StringComparison.Ordinal);
-        TestArtifacts.RecordMeasurement("run time of haagentctl list", list.Duration, "goal 0.15 s");
-
-        const int Cycles = 3;
+        
+const int Cycles = 3;
         await WaitForHeartbeatsAsync(leader, 1);
         var before = leader.GetProcessorTime();
         await WaitForHeartbeatsAsync(leader, Cycles);
         var used = (leader.GetProcessorTime() - before) / Cycles;
-        TestArtifacts.RecordMeasurement(
-            "CPU time per cycle of an idle leader's agent",
-            used,
-            "0.017 s, or 0.1 s per minute"
-        );
         Assert.True(used < MaxCpuTimePerCycle, $"The agent used {used} of CPU time per cycle.");
-        var resident = ReadResidentMebibytes(leader.Agent.Pid);
-        TestArtifacts.RecordMeasurement(
-            "resident memory of the leader's agent",
-            $"{resident:0} MB",
-            $"{MaxResidentMebibytes} MB"
-        );
-        Assert.InRange(resident, 1, MaxResidentMebibytes);
-        await AssertWritableAsync(leader.Name);
+        Assert.InRange(ReadResidentMebibytes(leader.Agent.Pid), 1, MaxResidentMebibytes);
+await AssertWritableAsync(leader.Name);
     }
 
     /// <summary>Waits for <paramref name="count"/> more "no action" log lines. The agent logs one per cycle.</summary>

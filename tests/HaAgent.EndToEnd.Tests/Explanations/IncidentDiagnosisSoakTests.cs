@@ -9,8 +9,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Explanations;
 
 /// <summary>
-/// Causes twenty incidents from the fault tests in one cluster, and checks that <c>why</c>, <c>events</c> or
-/// <c>doctor</c> names the cause of each in its first lines.
+/// A regression test of the diagnostic messages. It causes twenty incidents in one cluster, and waits until a given
+/// command (<c>why</c>, <c>events</c> or <c>doctor</c>) prints a given message in its first lines.
 /// </summary>
 public class IncidentDiagnosisSoakTests : ClusterTestBase
 {
@@ -25,7 +25,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
 
     /// <summary>Run this test with <c>./build.sh soak incidents</c>.</summary>
     [Fact(Explicit = true)]
-    public async Task NamesTheCauseOfEachIncident()
+    public async Task PrintsTheExpectedMessageForEachIncident()
     {
         await StartAsync(
             new ClusterOptions
@@ -53,7 +53,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
             await RunAsync(create(leader, Cluster.Nodes.First(node => node != leader)));
         }
 
-        SoakReport.AddCount("incidents whose cause was named", _count, _count - _missed.Count, "all");
+        SoakReport.AddCount("incidents with the expected message", _count, _count - _missed.Count, "all");
         Assert.True(_missed.Count == 0, string.Join("\n\n", _missed));
     }
 

@@ -11,7 +11,7 @@ public class PostgresCrashTests : ClusterTestBase
 
     [Fact]
     [Quick]
-    public async Task ReactsImmediatelyAndKeepsRows_WhenPrimaryCrashes()
+    public async Task ReactsBeforeNextCycleAndKeepsRows_WhenPrimaryCrashes()
     {
         // With a long loop_wait, an agent that noticed the crash only in its next cycle would fail this test.
         var leader = await StartAsync(
@@ -51,7 +51,7 @@ public class PostgresCrashTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "write interruption after a PostgreSQL crash",
             writer.GetLongestInterruption().Duration,
-            "goal 1 s plus crash recovery"
+            "1 s plus crash recovery"
         );
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         Assert.Single(await Cluster.GetWritableNodesAsync());

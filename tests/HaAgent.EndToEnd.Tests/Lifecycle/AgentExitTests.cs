@@ -9,7 +9,7 @@ public class AgentExitTests : ClusterTestBase
 {
     [Fact]
     [Quick]
-    public async Task HandsOverImmediately_WhenLeadersAgentShutsDown()
+    public async Task HandsOverBeforeLeaseExpires_WhenLeadersAgentShutsDown()
     {
         var options = new ClusterOptions();
         var oldLeader = await StartAsync(options);
@@ -23,7 +23,7 @@ public class AgentExitTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "write interruption when the primary's agent shuts down",
             interruption,
-            "1 s; goal 0.4 s"
+            "0.4 s"
         );
         Assert.True(
             interruption < TimeSpan.FromSeconds(options.TtlSeconds) / 2,

@@ -26,7 +26,7 @@ public class PostgresRestartTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "write interruption during a restart of the leader",
             writer.GetLongestInterruption().Duration,
-            "no limit"
+            "none"
         );
 
         var rejected = await leader.Rest.PostAsync("/restart", new() { ["role"] = "replica" });

@@ -4,8 +4,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Support;
 
 /// <summary>
-/// Saves the logs of failed tests and the measurements of all tests. <c>build.sh</c> prints the measurements after the
-/// run.
+/// Saves the logs of failed tests and the measurements of all tests. <c>build.sh soak</c> prints the measurements after
+/// the run.
 /// </summary>
 internal static class TestArtifacts
 {
@@ -16,12 +16,13 @@ internal static class TestArtifacts
         ? configured
         : Path.Combine(AppContext.BaseDirectory, "logs");
 
-    /// <summary>Records a measurement together with its limit or goal. The limit is not asserted.</summary>
-    public static void RecordMeasurement(string label, TimeSpan value, string limit) =>
-        RecordMeasurement(label, string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.000} s"), limit);
+    /// <summary>Records a measurement for information. A bound that must hold needs an assertion.</summary>
+    /// <param name="goal">The value to expect on an idle machine, or "none".</param>
+    public static void RecordMeasurement(string label, TimeSpan value, string goal) =>
+        RecordMeasurement(label, string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.000} s"), goal);
 
-    public static void RecordMeasurement(string label, string value, string limit) =>
-        AppendLine("measured.txt", $"{label}: {value} (limit: {limit})");
+    public static void RecordMeasurement(string label, string value, string goal) =>
+        AppendLine("measured.txt", $"{label}: {value} (goal: {goal})");
 
     public static void AppendLine(string file, string line)
     {

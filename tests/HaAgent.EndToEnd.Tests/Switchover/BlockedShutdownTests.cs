@@ -16,7 +16,7 @@ public class BlockedShutdownTests : ClusterTestBase
     private static readonly TimeSpan SwitchoverTimeout = TimeSpan.FromSeconds(40);
 
     [Fact]
-    public async Task InterruptsWritesOnlyBriefly_WhenArchiverAndReplicaHang()
+    public async Task SwitchesOverAndKeepsRows_WhenArchiverAndReplicaHang()
     {
         using var directory = TempDirectory.Create("h");
         var hangFile = directory.GetFilePath("hang");

@@ -12,7 +12,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
 {
     [Fact]
     [Quick]
-    public async Task KeepsRowsAndInterruptsWritesOnlyBriefly_WhenCandidateIsNamed()
+    public async Task KeepsRowsAndWaitsForNoCycle_WhenCandidateIsNamed()
     {
         var oldLeader = await StartAsync(
             new ClusterOptions
@@ -42,7 +42,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "write interruption during a switchover with default settings",
             interruption,
-            "1 s; goal 0.3 s"
+            "0.3 s"
         );
         Assert.True(
             interruption < TimeSpan.FromSeconds(8),
@@ -131,7 +131,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
         TestArtifacts.RecordMeasurement(
             "write interruption during a switchover, through HAProxy",
             writer.GetLongestInterruption().Duration,
-            "goal 2.5 s"
+            "2.5 s"
         );
 
         await Eventually.HoldsAsync(

@@ -17,7 +17,7 @@ public class SynchronousSwitchoverSoakTests : ClusterTestBase
     /// Uses the same cluster and client for all modes. <c>./build.sh soak switchovers</c> prints the results.
     /// </summary>
     [Fact(Explicit = true)]
-    public async Task MeasuresWriteInterruptionInEachSynchronousMode()
+    public async Task KeepsRowsAndOneWriter_InEachSynchronousMode()
     {
         await StartAsync(new ClusterOptions { LoopWaitSeconds = 10 });
         await using var writer = Cluster.StartWriter(WriteInterval);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Running;
 
@@ -8,19 +9,19 @@ namespace HaAgent.Simulation.Tests.Running;
 /// </summary>
 public class RandomHistoryTests
 {
-    /// <summary>
-    /// Coverage is checked only from this many histories on. With fewer, a rare event can be missing by chance.
-    /// </summary>
-    private const int MinHistoriesForCoverage = 300;
+    /// <summary>With fewer histories, a rare event can be missing by chance.</summary>
+    private const int HistoriesForCoverage = 1000;
+
+    /// <summary>The completed batches by their size, so that two tests can check the same one.</summary>
+    private static readonly ConcurrentDictionary<int, HistoryBatch> Batches = new();
 
     /// <summary>
     /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more histories.
     /// </summary>
     [Fact]
-    public void ViolatesNoInvariantAndMeetsCoverage()
+    public void ViolatesNoInvariant()
     {
-        var batch = new HistoryBatch();
-        batch.Run(firstSeed: 1, SimulationLimits.HistoryCount, Environment.ProcessorCount, stopAtFirst: false);
+        var batch = Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch);
         var report = new StringWriter();
         SimReportWriter.WriteSummary(batch, report);
         foreach (var failed in batch.Failed.Take(2))
@@ -28,11 +29,18 @@ public class RandomHistoryTests
             SimReportWriter.WriteFailure(failed, report);
         }
 
-        var isCovered =
-            SimulationLimits.HistoryCount < MinHistoriesForCoverage || CoverageRequirements.Check(batch, report);
-        TestContext.Current.SendDiagnosticMessage(report.ToString());
-        Assert.True(batch.Failed.Count == 0 && isCovered, report.ToString());
+        Assert.True(batch.Failed.Count == 0, report.ToString());
         Assert.Distinct(batch.Hashes.Values); // Each seed must produce a different history.
+    }
+
+    [Fact]
+    [Slow]
+    public void MeetsCoverageRequirements()
+    {
+        var report = new StringWriter();
+        var isCovered = CoverageRequirements.Check(Batches.GetOrAdd(HistoriesForCoverage, RunBatch), report);
+
+        Assert.True(isCovered, report.ToString());
     }
 
     public static TheoryData<ulong> RepeatedSeeds =>
@@ -51,5 +59,12 @@ public class RandomHistoryTests
         var first = RunAndGetLog(seed);
         Assert.NotEmpty(first);
         Assert.Equal(first, RunAndGetLog(seed));
+    }
+
+    private static HistoryBatch RunBatch(int count)
+    {
+        var batch = new HistoryBatch();
+        batch.Run(firstSeed: 1, count, Environment.ProcessorCount, stopAtFirst: false);
+        return batch;
     }
 }

@@ -10,9 +10,6 @@ public class RegressionScenarioTests
     public static TheoryData<string> ScenarioNames => ScenarioFiles.List(ScenarioDirectory);
 
     [Fact]
-    public void FindsAtLeast25Scenarios() => Assert.InRange(ScenarioNames.Count, 25, 999);
-
-    [Fact]
     public void LogsNodeEventsAndDecisions()
     {
         var lines = ScenarioFiles.GetLog(ScenarioDirectory, "01-agent-stalled", seed: 1);

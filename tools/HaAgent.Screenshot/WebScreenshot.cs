@@ -1,31 +1,34 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Web;
 using System.Text.RegularExpressions;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using PuppeteerSharp;
 
-namespace HaAgent.EndToEnd.Tests.Web;
+namespace HaAgent.Screenshot;
 
-/// <summary>Takes the screenshot of the web page for the documents. docs/web.md has the command.</summary>
-[Collection(nameof(NonParallel))]
-public sealed class WebScreenshotTests : ClusterTestBase
+/// <summary>Takes the screenshot of the web page for the documents, after a failover and some lag.</summary>
+internal static class WebScreenshot
 {
-    [Fact(Explicit = true)]
-    public async Task WritesTheScreenshot_AfterAFailover()
+    private static readonly TimeSpan LongTimeout = TimeSpan.FromSeconds(60);
+
+    private static async Task Main()
     {
         await using var browser = new BrowserPage();
-        var oldLeader = await StartAsync(CreateOptions());
-        var leader = (await WaitForSyncStandbysAsync(1))[0];
+        await using var cluster = await TestCluster.StartAsync(CreateOptions());
+        var oldLeader = await cluster.WaitForLeaderAsync(LongTimeout);
+        var leader = await WaitForSyncStandbyAsync(cluster);
         await browser.OpenAsync(leader.Configuration.WebUrl!);
         await browser.WaitForTextAsync("#health", "Healthy");
         await browser.Page.Locator("#lag .choice button").ClickAsync();
 
         oldLeader.KillPostgres();
-        await Cluster.WaitForLeaderAsync(leader, LongTimeout);
-        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await cluster.WaitForLeaderAsync(leader, LongTimeout);
+        await cluster.WaitForReplicasAsync(2, LongTimeout);
         await WaitUntilOlderThanAsync(browser, seconds: 20);
-        var synchronous = (await WaitForSyncStandbysAsync(1))[0];
-        await CauseLagAsync(browser, leader, Cluster.Nodes.Except([leader, synchronous]).Single());
+        var synchronous = await WaitForSyncStandbyAsync(cluster);
+        await CauseLagAsync(browser, leader, cluster.Nodes.Except([leader, synchronous]).Single());
         await WaitUntilOlderThanAsync(browser, seconds: 50);
         await browser.WaitForTextAsync("#health", "Healthy");
 
@@ -46,6 +49,13 @@ public sealed class WebScreenshotTests : ClusterTestBase
             PreferredPorts = new PreferredPorts(Postgres: 5432),
         };
     }
+
+    private static Task<TestNode> WaitForSyncStandbyAsync(TestCluster cluster) =>
+        Eventually.FindAsync("/sync lists a standby", LongTimeout, async () =>
+        {
+            var sync = JsonNode.Parse((await cluster.ReadDcsKeyAsync("sync"))?.Value ?? "{}");
+            return cluster.Nodes.FirstOrDefault(node => node.Name == (string?)sync?["sync_standby"]);
+        });
 
     /// <summary>Waits until the last leader change is old enough, so that the lag chart fills up.</summary>
     private static async Task WaitUntilOlderThanAsync(BrowserPage browser, int seconds) =>
