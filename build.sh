@@ -112,14 +112,14 @@ need_package_test_tools() {
 }
 
 need_deployment_tools() {
+  need_systemd_host
+  need_container_tools
   need keepalived keepalived
-  need systemd-container systemd-nspawn
 }
 
 need_container_tools() {
   need aardvark-dns /usr/lib/podman/aardvark-dns
   need buildah buildah
-  need debootstrap debootstrap
   need iptables iptables
   need netavark /usr/lib/podman/netavark
   need podman podman
@@ -150,16 +150,15 @@ find_missing_packages() {
     *' --help '* | *' -h '*) ;;
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
+    'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
     'demo '*) need_demo "$@" ;;
     'screenshot '*) need_demo && need_browser ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'bench clients '*) need iputils-arping arping ;;&
-    'test --all '* | 'e2e '*) need_container_tools && need_deployment_tools && need prometheus promtool ;;&
-    'test --all '* | 'e2e '*) need_browser ;;&
+    'test --all '* | 'e2e '*) need_browser && need prometheus promtool ;;&
     'test --all '* | 'postgres '*) need patchelf patchelf ;;&
-    'test --all '* | 'docs '*) need_documentation_tools ;;&
-    'test --all '*) need_systemd_host ;;
+    'test --all '* | 'docs '*) need_documentation_tools ;;
     'soak watchdog '*) need_virtual_machine ;;
     'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
   esac

@@ -77,10 +77,14 @@ jobs:
       - name: Run the failover demo on Consul
         run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover --native --dcs consul
 
-  test-all:
+  nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        verb: [test --all, test-deployments, e2e --dcs consul, soak incidents]
     steps:
       - uses: actions/checkout@v6
         with:
@@ -93,7 +97,7 @@ jobs:
           cache: true
           cache-dependency-path: "**/packages.lock.json"
 
-      # build.sh uses micromamba to install the newest PostgreSQL from conda-forge.
+      # build.sh uses micromamba to install PostgreSQL 18 from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -104,9 +108,9 @@ jobs:
           sudo apt-get update
           sudo apt-get install --yes --no-install-recommends debian-archive-keyring
 
-      - name: Run all tests
+      - name: Run ${{ matrix.verb }}
         timeout-minutes: 70
-        run: sudo --preserve-env env "PATH=$PATH" ./build.sh test --all
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh ${{ matrix.verb }}
 
       - name: Make root's files readable for the cache and the upload
         if: ${{ !cancelled() }}
@@ -116,7 +120,7 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: test-results
+          name: test-results-${{ strategy.job-index }}
           path: artifacts/test-results
 
   compare:

@@ -54,6 +54,7 @@ internal static class BuildCommandLine
                     NativePrograms.PublishAsync(TargetArchitecture.Amd64, idlePriority: false, cancellation)
                 ),
             PackageVerb.Create(cancellation),
+CreateFilteredVerb("test-deployments", "Test the reference deployments, the container image and the .deb on whole hosts. Needs root.", suites.DeploymentsAsync),
             CreateFilteredVerb(
                 "test-packages",
                 "Test the files in artifacts/packages. Needs root.",
@@ -119,8 +120,8 @@ CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(ca
 
     private static Command CreateTestVerb(TierVerbs tiers)
     {
-        var all = new Option<bool>("--all") { Description = "Run every test and mutant (at most 45 minutes)." };
-        return CreateVerb("test", "Run the quick tier of tests (at most 12 minutes), or all tests with --all.", all)
+        var all = new Option<bool>("--all") { Description = "Add the slow tests and mutants (at most an hour)." };
+        return CreateVerb("test", "Run the quick tier of tests (at most 10 minutes), or both tiers with --all.", all)
             .WithAction(result => result.GetValue(all) ? tiers.AllAsync() : tiers.QuickAsync());
     }
 

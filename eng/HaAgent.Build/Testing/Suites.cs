@@ -10,6 +10,9 @@ internal static class Suites
     /// <summary>The variable that selects the DCS of the end-to-end tests.</summary>
     public const string DcsVariable = "HAAGENT_TEST_DCS";
 
+    /// <summary>The end-to-end test classes that boot whole hosts, under systemd-nspawn or Podman.</summary>
+    private static readonly string[] DeploymentClasses = ["*ExampleTests", "*.ComposeTests", "*.SystemdPackageTests"];
+
     public static TestSuite Core { get; } = new("HaAgent.Core.Tests");
 
     public static TestSuite Ctl { get; } = new("HaAgent.Ctl.Tests");
@@ -45,6 +48,14 @@ internal static class Suites
             
             Timeout = TimeSpan.FromHours(1),
         };
+
+    /// <summary>All end-to-end tests except <see cref="Deployments"/>.</summary>
+    public static TestSuite Clusters { get; } =
+        NativeEndToEnd.WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class-", name }));
+
+    /// <summary>The reference deployments, the container image and the amd64 <c>.deb</c> files.</summary>
+    public static TestSuite Deployments { get; } =
+        WithPackages(NativeEndToEnd).WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class", name }));
 
     /// <summary>All tests of the files in <c>artifacts/packages</c>, including those that need every format.</summary>
     public static TestSuite Packages { get; } =
@@ -90,7 +101,7 @@ internal static class Suites
         Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
 
     /// <summary>Returns a suite that also tests the amd64 <c>.deb</c> files in <c>artifacts/packages</c>.</summary>
-    public static TestSuite WithPackages(TestSuite suite) => suite.WithVariable("HAAGENT_PACKAGES", Paths.Packages);
+    private static TestSuite WithPackages(TestSuite suite) => suite.WithVariable("HAAGENT_PACKAGES", Paths.Packages);
 
     /// <summary>Returns a suite that runs each fuzz property with 4,000 inputs instead of 150.</summary>
     public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");

@@ -1,3 +1,5 @@
+using HaAgent.Build.Servers;
+using HaAgent.Build.Common;
 using System.Collections.Concurrent;
 
 namespace HaAgent.Build.Testing;
@@ -23,6 +25,23 @@ internal sealed class TestSummary(TextWriter output)
     }
 
     public void Add(TestOutcome outcome) => _outcomes.Enqueue(outcome);
+
+    /// <summary>
+    /// Waits for the download of an optional server. If it fails, records a skip and returns null, except in CI, where
+    /// the failure is thrown.
+    /// </summary>
+    public async Task<ServerInstallation?> SkipIfUnavailableAsync(string name, Task<ServerInstallation> download)
+    {
+        try
+        {
+            return await download;
+        }
+        catch (BuildException e) when (Environment.GetEnvironmentVariable("CI") is null)
+        {
+            Add(TestOutcome.Skip(name, e.Message));
+            return null;
+        }
+    }
 
     /// <summary>
     /// Prints the slowest, skipped and failed tests, followed by the line <c>N passed, N failed, N skipped</c>.

@@ -1,3 +1,4 @@
+using HaAgent.Build.Packaging;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Mutation;
@@ -25,7 +26,23 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     public async Task<int> EndToEndAsync(TestSelection selection, string dcs)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync([Suites.NativeEndToEnd.WithVariable(Suites.DcsVariable, dcs)], selection);
+        return await BuildAndRunAsync([Suites.Clusters.WithVariable(Suites.DcsVariable, dcs)], selection);
+    }
+
+    public async Task<int> DeploymentsAsync(TestSelection selection)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        await new Packager(cancellation).WriteAsync([TargetArchitecture.Amd64], [PackageFormat.Deb]);
+
+        // The TLS example is written for PostgreSQL 18. Without that version, its test uses the installed one.
+        var suite = Suites.Deployments;
+        var download = PostgresVersions.GetAsync(18, cancellation);
+        if (await _summary.SkipIfUnavailableAsync("PostgreSQL 18", download) is { } postgres)
+        {
+            suite = suite.WithVariable("HAAGENT_TEST_PG18_BIN", postgres.BinDirectory);
+        }
+
+        return await BuildAndRunAsync([suite], selection);
     }
 
     public async Task<int> SoakAsync(TestSuite suite)

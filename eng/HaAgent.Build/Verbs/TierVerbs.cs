@@ -3,7 +3,6 @@ using Bullseye;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Mutation;
-using HaAgent.Build.Packaging;
 using HaAgent.Build.Processes;
 using HaAgent.Build.Servers;
 using HaAgent.Build.Testing;
@@ -55,14 +54,11 @@ internal sealed class TierVerbs
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
-        Add("end-to-end", after: ["newest-etcd", "package"], TestEndToEndAsync);
+        AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.Clusters);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
-        Add("package", after: ["publish"], () =>
-            new Packager(_cancellation).WriteAsync([TargetArchitecture.Amd64], [PackageFormat.Deb])
-        );
-        Add("mutants", after: ["package"], TestMutantsAsync);
+        Add("mutants", after: ["publish"], TestMutantsAsync);
         AddTests("simulation", after: ["mutants"], Suites.FullSimulation with { IdlePriority = true });
 
         Add("docs", after: [], () => DocumentationSite.BuildAsync(_cancellation));
@@ -85,22 +81,10 @@ internal sealed class TierVerbs
     private Task TestMutantsAsync() =>
         new MutationRunner(idlePriority: true, _cancellation).RunAsync(names: [], _summary);
 
-    private async Task TestEndToEndAsync()
-    {
-        // The TLS example is written for PostgreSQL 18. Without that version, its test uses the installed one.
-        var suite = Suites.WithPackages(Suites.NativeEndToEnd);
-        if (await TryDownloadAsync("PostgreSQL 18", PostgresVersions.GetAsync(18, _cancellation)) is { } postgres)
-        {
-            suite = suite.WithVariable("HAAGENT_TEST_PG18_BIN", postgres.BinDirectory);
-        }
-
-        await _runner.RunAsync(suite);
-    }
-
     private async Task TestNewestPostgresAsync()
     {
         var download = PostgresVersions.GetAsync(PostgresVersions.Supported[^1], _cancellation);
-        if (await TryDownloadAsync("newest PostgreSQL", download) is { } postgres)
+        if (await _summary.SkipIfUnavailableAsync("newest PostgreSQL", download) is { } postgres)
         {
             await _runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
         }
@@ -109,28 +93,14 @@ internal sealed class TierVerbs
     private async Task TestNewestEtcdAsync()
     {
         await using var scope = new ProcessScope();
-        if (await TryDownloadAsync("newest etcd", NewestEtcd.UnpackAsync(scope, _cancellation)) is { } etcd)
+var download = NewestEtcd.UnpackAsync(scope, _cancellation);
+        if (await _summary.SkipIfUnavailableAsync("newest etcd", download) is { } etcd)
         {
             await _runner.RunAsync(Suites.EtcdCompatibility.WithServer(etcd));
         }
     }
 
-    /// <summary>
-    /// Waits for the download of an optional server. If it fails, records a skip and returns null, except in CI, where
-    /// the failure is thrown.
-    /// </summary>
-    private async Task<ServerInstallation?> TryDownloadAsync(string name, Task<ServerInstallation> download)
-    {
-        try
-        {
-            return await download;
-        }
-        catch (BuildException e) when (Environment.GetEnvironmentVariable("CI") is null)
-        {
-            _summary.Add(TestOutcome.Skip(name, e.Message));
-            return null;
-        }
-    }
+    
 
     private void Add(string name, string[] after, Func<Task> action)
     {
