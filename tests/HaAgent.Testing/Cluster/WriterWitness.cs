@@ -150,15 +150,8 @@ public sealed class WriterWitness : IAsyncDisposable
             {
                 await using var connection = new NpgsqlConnection(getConnectionString() + options);
                 await connection.OpenAsync(_stop.Token);
-                await using var insert = new NpgsqlCommand(InsertSql, connection);
-
-                // A server that is shutting down may reject the last write and then close the connection.
-                while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
-                {
-                    await WriteOnceAsync(node, insert);
-                    await Task.Delay(_interval, Clock, _stop.Token);
-                }
-            }
+                await WriteUntilClosedAsync(node, connection);
+}
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
                 return;
@@ -170,7 +163,26 @@ public sealed class WriterWitness : IAsyncDisposable
         }
     }
 
-    private async Task WriteOnceAsync(string node, NpgsqlCommand insert)
+    private async Task WriteUntilClosedAsync(string node, NpgsqlConnection connection)
+    {
+        await using var insert = new NpgsqlCommand(InsertSql, connection);
+        await using var isInRecovery = new NpgsqlCommand("SELECT pg_is_in_recovery()", connection);
+        var wasRejected = false;
+
+        // A server that is shutting down may reject the last write and then close the connection.
+        while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
+        {
+            // A server in recovery rejects every write, and each rejection costs an exception and two log lines.
+            if (!wasRejected || await isInRecovery.ExecuteScalarAsync(_stop.Token) is false)
+            {
+                wasRejected = !await TryWriteAsync(node, insert);
+            }
+
+            await Task.Delay(_interval, Clock, _stop.Token);
+        }
+    }
+
+    private async Task<bool> TryWriteAsync(string node, NpgsqlCommand insert)
     {
         var sentAt = Clock.GetTimestamp();
         try
@@ -181,11 +193,14 @@ public sealed class WriterWitness : IAsyncDisposable
             {
                 _writes.Add(write);
             }
+
+return true;
         }
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
             // The node is a replica, which is expected for all nodes but one.
+return false;
         }
     }
 

@@ -39,7 +39,7 @@ public static class LinuxProcesses
         var prefix = directory.TrimEnd('/') + "/";
         return
         [
-            .. GetAll().Where(p => (ReadWorkingDirectory(p.Pid) + "/").StartsWith(prefix, StringComparison.Ordinal)),
+            .. Find(pid => (ReadWorkingDirectory(pid) + "/").StartsWith(prefix, StringComparison.Ordinal)),
         ];
     }
 
@@ -47,12 +47,15 @@ public static class LinuxProcesses
     public static IReadOnlyList<LinuxProcess> FindBySession(int session) =>
         [.. GetAll().Where(p => p.Session == session)];
 
-    public static IEnumerable<LinuxProcess> GetAll()
+    public static IEnumerable<LinuxProcess> GetAll() => Find(_ => true);
+
+    /// <summary>Returns the live processes whose PID is selected, without reading the files of the others.</summary>
+    private static IEnumerable<LinuxProcess> Find(Func<int, bool> isSelected)
     {
         foreach (var directory in Directory.EnumerateDirectories("/proc"))
         {
             if (
-                int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && isSelected(pid)
                 && Read(pid) is { State: not ('Z' or 'X') } process
             )
             {
