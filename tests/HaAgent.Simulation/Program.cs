@@ -15,6 +15,7 @@ internal static class Program
             --invariants   fail only on violations of these invariants
             --no-coverage  do not check the coverage requirements
             --trace        write a digest of the decisions, to compare two builds
+            --quiet        list the failed seeds without their logs
         sim --seed SEED [--quiet]
             Replay one history and print its log.
         sim --scenario FILE [SEED]
@@ -66,15 +67,15 @@ internal static class Program
         }
 
         SimReportWriter.WriteSummary(batch, Console.Out);
-        foreach (var failed in batch.Failed.Take(3))
+        foreach (var failed in batch.Failed.Take(args.Contains("--quiet") ? 0 : 3))
         {
             SimReportWriter.WriteFailure(failed, Console.Out);
         }
 
-        if (batch.Failed.Count > 3)
+        if (batch.Failed.Count > 0)
         {
-            var seeds = batch.Failed.Skip(3).Take(50).Select(failed => failed.Seed);
-            Console.WriteLine($"and {batch.Failed.Count - 3} more: seeds {string.Join(" ", seeds)}");
+            var seeds = batch.Failed.Take(50).Select(failed => failed.Seed);
+            Console.WriteLine($"failed seeds: {string.Join(" ", seeds)}");
         }
 
         var isCovered = args.Contains("--no-coverage") || CoverageRequirements.Check(batch, Console.Out);

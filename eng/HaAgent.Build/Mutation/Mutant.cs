@@ -55,6 +55,9 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
 /// <param name="Line">The line to replace. White space is ignored in the comparison.</param>
 internal sealed record LineEdit(string File, string Line, string Replacement)
 {
+    /// <summary>The directory of the file's project, such as <c>src/HaAgent.Core</c>.</summary>
+    public string Project => string.Join('/', File.Split('/')[..2]);
+
     /// <summary>Returns the source with the line replaced.</summary>
     /// <exception cref="BuildException">The source does not contain the line exactly once.</exception>
     public string ApplyTo(string source)

@@ -18,6 +18,10 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
     private static readonly string SourceCopy = Path.Join(Paths.Artifacts, "mutants");
     private static readonly string Project = Path.Join(SourceCopy, "tests", Simulator);
+    private static readonly string Mutated = Path.Join(SourceCopy, "mutated");
+
+    // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
+    private static readonly string[] BuildOptions = ["-maxCpuCount:1", "-p:RunAnalyzers=false", "-p:WarningLevel=0"];
 
     /// <summary>Tests the mutants and adds the outcomes to the summary.</summary>
     /// <param name="names">The mutants to test. Empty selects all.</param>
@@ -28,7 +32,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         var mutants = SelectMutants(names);
         CopySources();
         await using var dotnet = new DotNet(idlePriority);
-        await dotnet.RunAsync(["restore", Project], cancellation);
+        await dotnet.CompileAsync(["build", Project, .. BuildOptions], cancellation);
         var outcomes = new List<TestOutcome>();
         foreach (var mutant in mutants)
         {
@@ -80,8 +84,11 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
     }
 
+    /// <summary>Copies the unchanged simulator, and replaces the assemblies that the mutant changes.</summary>
     private async Task BuildAsync(Mutant mutant, DotNet dotnet)
     {
+        Directory.CreateDirectory(Mutated);
+        Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(Paths.GetExecutable(Project))!), CopyToMutated);
         try
         {
             foreach (var edit in mutant.Edits)
@@ -90,11 +97,12 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
                 File.WriteAllText(file, edit.ApplyTo(File.ReadAllText(file)));
             }
 
-            // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
-            await dotnet.CompileAsync(
-                ["build", Project, "--no-restore", "-p:RunAnalyzers=false", "-p:WarningLevel=0"],
-                cancellation
-            );
+            foreach (var project in mutant.Edits.Select(edit => Path.Join(SourceCopy, edit.Project)).Distinct())
+            {
+                string[] build = ["build", project, "--no-restore", "--no-dependencies", .. BuildOptions];
+                await dotnet.CompileAsync(build, cancellation);
+                CopyToMutated(Paths.GetExecutable(project) + ".dll");
+            }
         }
         finally
         {
@@ -106,6 +114,9 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             }
         }
     }
+
+    private static void CopyToMutated(string file) =>
+        File.Copy(file, Path.Join(Mutated, Path.GetFileName(file)), overwrite: true);
 
     /// <summary>Returns a description of the scenario or seed that detects the mutant.</summary>
     /// <exception cref="BuildException">The mutant is not detected.</exception>
@@ -140,7 +151,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             $"{count}",
             "--from",
             $"{first}",
-            "--first",
+            "--first", "--quiet",
             "--no-coverage",
             "--invariants",
             mutant.Invariants,
@@ -155,7 +166,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
-            new Invocation(Paths.GetExecutable(Project), arguments)
+            new Invocation(Path.Join(Mutated, Simulator), arguments)
             {
                 LogFile = log,
                 IdlePriority = idlePriority,
@@ -173,7 +184,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.ToRelative(log)}.");
     }
 
-    [GeneratedRegex(@"^seed (?<seed>\d+), ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^failed seeds: (?<seed>\d+) ", RegexOptions.Multiline)]
     private static partial Regex FailedSeed();
 
     [GeneratedRegex(@"VIOLATION [\d.]+ s: (?<invariant>[^:]+):")]

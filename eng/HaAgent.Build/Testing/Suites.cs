@@ -89,11 +89,20 @@ internal static class Suites
         );
 
     /// <summary>Runs 100 random histories (seeded simulations), and each scripted scenario with one seed.</summary>
+    /// <remarks>
+    /// The simulator allocates at a high rate, and runs long enough for profile-guided optimization to pay off.
+    /// </remarks>
     public static TestSuite Simulation { get; } =
-        new TestSuite("HaAgent.Simulation.Tests") { Timeout = TimeSpan.FromHours(1) }.WithVariable(
-            "DOTNET_GCgen0size",
-            "4000000"
-        ); // hexadecimal for 64 MB, because the simulator allocates at a high rate
+        new("HaAgent.Simulation.Tests")
+        {
+            Environment =
+            [
+                new("DOTNET_GCgen0size", "4000000"), // hexadecimal for 64 MB
+                new("DOTNET_TieredPGO", "1"),
+                new("DOTNET_TC_CallCountThreshold", "100"),
+            ],
+            Timeout = TimeSpan.FromHours(1),
+        };
 
     public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
 

@@ -12,8 +12,8 @@ public class RandomHistoryTests
     /// <summary>With fewer histories, a rare event can be missing by chance.</summary>
     private const int HistoriesForCoverage = 1000;
 
-    /// <summary>The completed batches by their size, so that two tests can check the same one.</summary>
-    private static readonly ConcurrentDictionary<int, HistoryBatch> Batches = new();
+    /// <summary>The completed batches by their size, so that several tests can check the same one.</summary>
+    private static readonly ConcurrentDictionary<int, (HistoryBatch Batch, NodeEventReplay Replay)> Batches = new();
 
     /// <summary>
     /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more histories.
@@ -21,7 +21,7 @@ public class RandomHistoryTests
     [Fact]
     public void ViolatesNoInvariant()
     {
-        var batch = Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch);
+        var batch = Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch).Batch;
         var report = new StringWriter();
         SimReportWriter.WriteSummary(batch, report);
         foreach (var failed in batch.Failed.Take(2))
@@ -38,9 +38,19 @@ public class RandomHistoryTests
     public void MeetsCoverageRequirements()
     {
         var report = new StringWriter();
-        var isCovered = CoverageRequirements.Check(Batches.GetOrAdd(HistoriesForCoverage, RunBatch), report);
+        var isCovered = CoverageRequirements.Check(Batches.GetOrAdd(HistoriesForCoverage, RunBatch).Batch, report);
 
         Assert.True(isCovered, report.ToString());
+    }
+
+    /// <summary>The events alone must be enough to reconstruct a node's state when debugging.</summary>
+    [Fact]
+    public void ReproducesNodeState_WhenEventsAreReplayed()
+    {
+        var replay = Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch).Replay;
+
+        Assert.Empty(replay.Results.OfType<Exception>());
+        Assert.True(replay.Results.Count > 3 * replay.HistoryCount, $"{replay.Results.Count} agents");
     }
 
     public static TheoryData<ulong> RepeatedSeeds =>
@@ -61,10 +71,11 @@ public class RandomHistoryTests
         Assert.Equal(first, RunAndGetLog(seed));
     }
 
-    private static HistoryBatch RunBatch(int count)
+    private static (HistoryBatch, NodeEventReplay) RunBatch(int count)
     {
-        var batch = new HistoryBatch();
+        var replay = new NodeEventReplay(Math.Clamp(count / 5, 2, 200));
+        var batch = new HistoryBatch { Observer = replay.Observe };
         batch.Run(firstSeed: 1, count, Environment.ProcessorCount, stopAtFirst: false);
-        return batch;
+        return (batch, replay);
     }
 }

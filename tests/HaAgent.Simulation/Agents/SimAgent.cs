@@ -317,7 +317,7 @@ internal sealed class SimAgent
     /// <summary>Logs the event if it changed the node state, and forwards it to the subscribers.</summary>
     private void OnEventApplied(NodeEvent nodeEvent, NodeState state)
     {
-        if (state != _lastState)
+        if (Process.Host.World.Log.Listener is not null && state != _lastState)
         {
             Process.Host.World.Log.WriteUnhashed(Process.Host.Name, () => NodeEventFormatter.Format(nodeEvent));
         }

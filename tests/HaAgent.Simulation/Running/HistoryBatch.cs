@@ -68,6 +68,9 @@ internal sealed class HistoryBatch
     /// <summary>The difference between one seed and the next.</summary>
     public ulong SeedStep { get; init; } = 1;
 
+    /// <summary>Called before each history, on its thread. The returned action is called after that history.</summary>
+    public Func<SimHistoryRun, Action?>? Observer { get; init; }
+
     /// <summary>Runs the histories for ascending seeds.</summary>
     /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
     /// <param name="invariants">The ids of the invariants whose violation counts as a failure, or null for all.</param>
@@ -103,10 +106,14 @@ internal sealed class HistoryBatch
         while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
         {
             var trace = new DecisionTrace();
+            Action? onCompleted = null;
             var (result, history) = HistoryResult.Run(firstSeed + ((ulong)i * SeedStep), prepared =>
+            {
                 prepared.Cluster.IterationCompleted += (node, status) =>
-                    trace.Add(prepared.World.Time.Now, node.Name, status)
-            );
+                    trace.Add(prepared.World.Time.Now, node.Name, status);
+                onCompleted = Observer?.Invoke(prepared);
+            });
+            onCompleted?.Invoke();
             lock (_coverage)
             {
                 foreach (var (counter, occurrences) in history.World.Coverage)
