@@ -54,7 +54,11 @@ internal static class BuildCommandLine
                     NativePrograms.PublishAsync(TargetArchitecture.Amd64, idlePriority: false, cancellation)
                 ),
             PackageVerb.Create(cancellation),
-CreateFilteredVerb("test-deployments", "Test the reference deployments, the container image and the .deb on whole hosts. Needs root.", suites.DeploymentsAsync),
+            CreateFilteredVerb(
+                "test-deployments",
+                "Test the reference deployments, the container image and the .deb on whole hosts. Needs root.",
+                suites.DeploymentsAsync
+            ),
             CreateFilteredVerb(
                 "test-packages",
                 "Test the files in artifacts/packages. Needs root.",
@@ -66,8 +70,9 @@ CreateFilteredVerb("test-deployments", "Test the reference deployments, the cont
             CreateVerb("settings", "Regenerate docs/settings.md and the JSON Schema.")
                 .WithAction(_ => suites.WriteSettingsAsync()),
             CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
-            CreateVerb("screenshot", "Regenerate docs/images/web-page.png.").WithAction(_ => programs.ScreenshotAsync()),
-CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
+            CreateVerb("screenshot", "Regenerate docs/images/web-page.png.")
+                .WithAction(_ => programs.ScreenshotAsync()),
+            CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
             CreateVerb("clean", "Remove all build output."), // implemented in build.sh
         };
     }
@@ -92,11 +97,15 @@ CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(ca
                 "demo",
                 "Run three nodes with a DCS and HAProxy on this machine until Ctrl-C.",
                 failover,
-                switchover, native, dcs)
+                switchover,
+                native,
+                dcs
+            )
             .WithAction(result =>
                 programs.DemoAsync(
                     modes.Where(mode => result.GetValue(mode)).Select(mode => mode.Name),
-                    result.GetRequiredValue(dcs), result.GetValue(native)
+                    result.GetRequiredValue(dcs),
+                    result.GetValue(native)
                 )
             );
     }

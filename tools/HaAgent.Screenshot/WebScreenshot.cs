@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.EndToEnd.Tests.Web;
 using System.Text.RegularExpressions;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.EndToEnd.Tests.Web;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using PuppeteerSharp;

@@ -45,7 +45,7 @@ internal static class Suites
         new(EndToEnd.Project)
         {
             Environment = NativePrograms.Environment,
-            
+
             Timeout = TimeSpan.FromHours(1),
         };
 

@@ -1,6 +1,6 @@
-using HaAgent.Build.Servers;
-using HaAgent.Build.Common;
 using System.Collections.Concurrent;
+using HaAgent.Build.Common;
+using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Testing;
 

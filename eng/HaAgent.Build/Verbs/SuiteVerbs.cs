@@ -1,7 +1,7 @@
-using HaAgent.Build.Packaging;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Mutation;
+using HaAgent.Build.Packaging;
 using HaAgent.Build.Processes;
 using HaAgent.Build.Servers;
 using HaAgent.Build.Testing;

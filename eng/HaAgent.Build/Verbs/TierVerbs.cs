@@ -93,14 +93,12 @@ internal sealed class TierVerbs
     private async Task TestNewestEtcdAsync()
     {
         await using var scope = new ProcessScope();
-var download = NewestEtcd.UnpackAsync(scope, _cancellation);
+        var download = NewestEtcd.UnpackAsync(scope, _cancellation);
         if (await _summary.SkipIfUnavailableAsync("newest etcd", download) is { } etcd)
         {
             await _runner.RunAsync(Suites.EtcdCompatibility.WithServer(etcd));
         }
     }
-
-    
 
     private void Add(string name, string[] after, Func<Task> action)
     {

@@ -52,15 +52,15 @@ public class NativeExecutableTests : ClusterTestBase
         var list = await Cluster.Ctl.RunAsync(["list", "-f", "json"]);
         Assert.True(list.ExitCode == 0, list.Err);
         Assert.Contains($"\"Member\": \"{leader.Name}\"", list.Out, StringComparison.Ordinal);
-        
-const int Cycles = 3;
+
+        const int Cycles = 3;
         await WaitForHeartbeatsAsync(leader, 1);
         var before = leader.GetProcessorTime();
         await WaitForHeartbeatsAsync(leader, Cycles);
         var used = (leader.GetProcessorTime() - before) / Cycles;
         Assert.True(used < MaxCpuTimePerCycle, $"The agent used {used} of CPU time per cycle.");
         Assert.InRange(ReadResidentMebibytes(leader.Agent.Pid), 1, MaxResidentMebibytes);
-await AssertWritableAsync(leader.Name);
+        await AssertWritableAsync(leader.Name);
     }
 
     /// <summary>Waits for <paramref name="count"/> more "no action" log lines. The agent logs one per cycle.</summary>

@@ -151,7 +151,7 @@ public sealed class WriterWitness : IAsyncDisposable
                 await using var connection = new NpgsqlConnection(getConnectionString() + options);
                 await connection.OpenAsync(_stop.Token);
                 await WriteUntilClosedAsync(node, connection);
-}
+            }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
                 return;
@@ -194,13 +194,13 @@ public sealed class WriterWitness : IAsyncDisposable
                 _writes.Add(write);
             }
 
-return true;
+            return true;
         }
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
             // The node is a replica, which is expected for all nodes but one.
-return false;
+            return false;
         }
     }
 

@@ -37,10 +37,7 @@ public static class LinuxProcesses
     public static IReadOnlyList<LinuxProcess> FindByWorkingDirectory(string directory)
     {
         var prefix = directory.TrimEnd('/') + "/";
-        return
-        [
-            .. Find(pid => (ReadWorkingDirectory(pid) + "/").StartsWith(prefix, StringComparison.Ordinal)),
-        ];
+        return [.. Find(pid => (ReadWorkingDirectory(pid) + "/").StartsWith(prefix, StringComparison.Ordinal))];
     }
 
     /// <summary>Returns the live processes of a session.</summary>
@@ -55,7 +52,8 @@ public static class LinuxProcesses
         foreach (var directory in Directory.EnumerateDirectories("/proc"))
         {
             if (
-                int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid) && isSelected(pid)
+                int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                && isSelected(pid)
                 && Read(pid) is { State: not ('Z' or 'X') } process
             )
             {
