@@ -185,7 +185,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.ToRelative(log)}.");
     }
 
-    [GeneratedRegex(@"^failed seeds: (?<seed>\d+) ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^failed seeds: (?<seed>\d+)", RegexOptions.Multiline)]
     private static partial Regex FailedSeed();
 
     [GeneratedRegex(@"VIOLATION [\d.]+ s: (?<invariant>[^:]+):")]

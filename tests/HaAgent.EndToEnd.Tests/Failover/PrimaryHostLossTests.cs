@@ -42,6 +42,7 @@ public class PrimaryHostLossTests : ClusterTestBase
         await AssertWritableAsync(successor.Name);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
+        Assert.Contains(Cluster.Witness!.Writes, write => write.Node == successor.Name);
     }
 
     [Fact]

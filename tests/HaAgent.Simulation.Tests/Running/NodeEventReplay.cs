@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using HaAgent.Core.Node;
+using HaAgent.Model.Values;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Running;
 
