@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.EndToEnd.Tests.Web;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -66,7 +65,7 @@ internal static class WebScreenshot
 
     private static async Task CauseLagAsync(BrowserPage browser, TestNode leader, TestNode standby)
     {
-        using var startup = SuspendedProcess.SuspendStartup(standby);
+        await standby.QueryAsync("SELECT pg_wal_replay_pause()::text");
         for (var step = 0; step < 8; step++)
         {
             var legend = await browser.GetTextAsync("#lag .legend");
@@ -75,6 +74,8 @@ internal static class WebScreenshot
                 await browser.GetTextAsync("#lag .legend") != legend
             );
         }
+
+        await standby.QueryAsync("SELECT pg_wal_replay_resume()::text");
     }
 
     /// <summary>Saves the part of the page above the events.</summary>
