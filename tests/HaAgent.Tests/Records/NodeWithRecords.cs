@@ -200,7 +200,12 @@ internal sealed class NodeWithRecords
         JsonDocument.Parse(ClusterDocument.Render(Cluster, "demo", _settings)).Dispose();
         JsonDocument.Parse(ClusterDocument.RenderHistory(Cluster)).Dispose();
         JsonDocument.Parse(StatusDocument.Render(nodeState, 0, 0)).Dispose();
-        var metrics = new MetricsDocument(nodeState, "demo", Self.Value, new(0, 0, DelayHistogram.Empty, null));
+        var metrics = new MetricsDocument(
+            nodeState,
+            "demo",
+            Self.Value,
+            new(0, 0, DelayHistogram.Empty, null, (_, _) => { })
+        );
         return Encoding.UTF8.GetString(metrics.Render(_now));
     }
 
