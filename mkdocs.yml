@@ -46,61 +46,61 @@ markdown_extensions:
 nav:
   - Home: README.md
   - Get started:
-      - Overview: overview.md
-      - Installation: installation.md
-      - Tutorial: tutorial.md
-      - Migrate from Patroni: migration.md
-      - Compatibility: compatibility.md
-      - Containers: containers.md
-      - Adopt a Debian server: debian.md
+      - Overview: start/overview.md
+      - Installation: start/installation.md
+      - Tutorial: start/tutorial.md
+      - Migrate from Patroni: start/migration.md
+      - Compatibility: start/compatibility.md
+      - Containers: start/containers.md
+      - Adopt a Debian server: start/debian.md
   - Deploy:
-      - How clients reach the primary: deployments/overview.md
-      - HAProxy and Keepalived: deployments/haproxy-keepalived.md
-      - Strict synchronous replication: deployments/synchronous.md
-      - PgBouncer and pgBackRest: deployments/pgbouncer-pgbackrest.md
-      - Consul and a floating IP address: deployments/consul-floating-ip.md
-      - TLS everywhere: deployments/tls.md
+      - How clients reach the primary: deploy/overview.md
+      - HAProxy and Keepalived: deploy/haproxy-keepalived.md
+      - Strict synchronous replication: deploy/synchronous.md
+      - PgBouncer and pgBackRest: deploy/pgbouncer-pgbackrest.md
+      - Consul and a floating IP address: deploy/consul-floating-ip.md
+      - TLS everywhere: deploy/tls.md
   - Operate:
-      - Routine operations: operations.md
-      - Explain decisions: why.md
-      - Troubleshooting: troubleshooting.md
-      - Check the cluster with doctor: doctor.md
-      - Monitoring: monitoring.md
-      - Events and webhooks: events.md
-      - Web page: web.md
-      - Automatic failover: failover.md
-      - Synchronous replication: synchronous-replication.md
-      - Replication slots: replication-slots.md
-      - Standby clusters: standby-clusters.md
-      - Backups: backup.md
-      - Restores: restore.md
-      - DCS outages: etcd-outages.md
+      - Routine operations: operate/operations.md
+      - Explain decisions: operate/why.md
+      - Troubleshooting: operate/troubleshooting.md
+      - Check the cluster with doctor: operate/doctor.md
+      - Monitoring: operate/monitoring.md
+      - Events and webhooks: operate/events.md
+      - Web page: operate/web.md
+      - Automatic failover: operate/failover.md
+      - Synchronous replication: operate/synchronous-replication.md
+      - Replication slots: operate/replication-slots.md
+      - Standby clusters: operate/standby-clusters.md
+      - Backups: operate/backup.md
+      - Restores: operate/restore.md
+      - DCS outages: operate/etcd-outages.md
   - Configure:
-      - Configuration files: configuration-files.md
-      - PostgreSQL parameters: postgresql-parameters.md
-      - etcd: etcd.md
-      - Consul: consul.md
-      - PgBouncer: pgbouncer.md
-      - HAProxy: haproxy.md
-      - Floating IP address: floating-ip.md
-      - Security: security.md
-      - Callbacks and custom methods: scripts.md
+      - Configuration files: configure/configuration-files.md
+      - PostgreSQL parameters: configure/postgresql-parameters.md
+      - etcd: configure/etcd.md
+      - Consul: configure/consul.md
+      - PgBouncer: configure/pgbouncer.md
+      - HAProxy: configure/haproxy.md
+      - Floating IP address: configure/floating-ip.md
+      - Security: configure/security.md
+      - Callbacks and custom methods: configure/scripts.md
   - Reference:
-      - Settings: settings.md
-      - haagentctl: haagentctl.md
-      - REST API: rest-api.md
-      - Logging: logs.md
-      - Decision rules: decisions.md
-      - Glossary: glossary.md
+      - Settings: reference/settings.md
+      - haagentctl: reference/haagentctl.md
+      - REST API: reference/rest-api.md
+      - Logging: reference/logs.md
+      - Decision rules: reference/rules.md
+      - Glossary: reference/glossary.md
       - Changelog: CHANGELOG.md
   - Safety:
-      - Guarantees and limitations: safety.md
-      - Argument: safety-argument.md
-      - Measurements: measurements.md
+      - Guarantees and limitations: safety/guarantees.md
+      - Argument: safety/argument.md
+      - Measurements: safety/measurements.md
   - Develop:
       - Contributing: CONTRIBUTING.md
-      - Architecture: architecture.md
-      - Invariants: invariants.md
-      - Simulation: simulation.md
+      - Architecture: develop/architecture.md
+      - Invariants: develop/invariants.md
+      - Simulation: develop/simulation.md
       - Report a vulnerability: SECURITY.md
       - Design decisions: adr

@@ -1,4 +1,4 @@
-# Three database nodes, three etcd members and HAProxy on one host. See docs/containers.md.
+# Three database nodes, three etcd members and HAProxy on one host. See docs/start/containers.md.
 
 x-build: &build
   context: ../..

@@ -1,5 +1,5 @@
 # The default configuration of the image. Environment variables supply the node's name and addresses, the addresses of
-# etcd, and the passwords. See docs/containers.md.
+# etcd, and the passwords. See docs/start/containers.md.
 scope: demo
 
 restapi:

@@ -1,4 +1,5 @@
-# One node of a three-node cluster, with TLS on every connection and no passwords in this file. See docs/security.md.
+# One node of a three-node cluster, with TLS on every connection and no passwords in this file. See
+# docs/configure/security.md.
 scope: batman
 namespace: /service/
 name: node1

@@ -1,5 +1,5 @@
 # Prometheus alert rules for HaAgent. They apply to any number of clusters, which the label "scope" distinguishes.
-# Each runbook_url is relative to /usr/share/doc/haagent. docs/monitoring.md shows how to make it a link.
+# Each runbook_url is relative to /usr/share/doc/haagent. docs/operate/monitoring.md shows how to make it a link.
 groups:
   - name: haagent
     rules:
@@ -10,7 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Cluster {{ $labels.scope }} has no running primary.'
-          runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+          runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
 
       - alert: HaAgentClusterUnreachable
         expr: count by (scope) (last_over_time(patroni_version[1h])) unless count by (scope) (patroni_version)
@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: 'No agent of cluster {{ $labels.scope }} responds.'
-          runbook_url: docs/troubleshooting.md#the-agent-does-not-start
+          runbook_url: docs/operate/troubleshooting.md#the-agent-does-not-start
 
       - alert: HaAgentMultiplePrimaries
         expr: sum by (scope) (patroni_primary * patroni_postgres_running) > 1
@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Cluster {{ $labels.scope }} has more than one running primary.'
-          runbook_url: docs/troubleshooting.md#two-servers-are-primary
+          runbook_url: docs/operate/troubleshooting.md#two-servers-are-primary
 
       - alert: HaAgentCommitsBlocked
         expr: haagent_commits_delayed == 1
@@ -37,7 +37,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Commits on {{ $labels.scope }}/{{ $labels.name }} wait, because no synchronous standby is available.'
-          runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+          runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
 
       - alert: HaAgentWriteFault
         expr: haagent_write_fault == 1
@@ -46,7 +46,7 @@ groups:
           severity: critical
         annotations:
           summary: 'PostgreSQL on {{ $labels.scope }}/{{ $labels.name }} cannot take writes ({{ $labels.fault }}).'
-          runbook_url: docs/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
+          runbook_url: docs/operate/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
 
       - alert: HaAgentDcsUnavailable
         expr: timestamp(patroni_dcs_last_seen) - patroni_dcs_last_seen > haagent_ttl_seconds
@@ -55,7 +55,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.scope }}/{{ $labels.name }} has not reached the DCS for longer than ttl.'
-          runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+          runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
 
       - alert: HaAgentPoolerDown
         expr: haagent_pgbouncer_up == 0
@@ -64,7 +64,7 @@ groups:
           severity: critical
         annotations:
           summary: 'PgBouncer on {{ $labels.scope }}/{{ $labels.name }} does not respond.'
-          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+          runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
 
       - alert: HaAgentPoolerNotFollowing
         expr: haagent_pgbouncer_follows_leader == 0 and haagent_pgbouncer_up == 1
@@ -73,7 +73,7 @@ groups:
           severity: critical
         annotations:
           summary: 'PgBouncer on {{ $labels.scope }}/{{ $labels.name }} does not point to the leader.'
-          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+          runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
 
       - alert: HaAgentFloatingIpMissing
         # No member of a standby cluster holds the address.
@@ -83,7 +83,7 @@ groups:
           severity: critical
         annotations:
           summary: 'No member of cluster {{ $labels.scope }} has the floating IP address.'
-          runbook_url: docs/troubleshooting.md#clients-cannot-connect
+          runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
 
       - alert: HaAgentDown
         expr: up{job="haagent"} == 0
@@ -92,7 +92,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The agent at {{ $labels.instance }} does not respond.'
-          runbook_url: docs/troubleshooting.md#the-agent-does-not-start
+          runbook_url: docs/operate/troubleshooting.md#the-agent-does-not-start
 
       - alert: HaAgentPostgresDown
         expr: patroni_postgres_running == 0
@@ -101,7 +101,7 @@ groups:
           severity: warning
         annotations:
           summary: 'PostgreSQL on {{ $labels.scope }}/{{ $labels.name }} is not running.'
-          runbook_url: docs/troubleshooting.md#a-member-does-not-join
+          runbook_url: docs/operate/troubleshooting.md#a-member-does-not-join
 
       - alert: HaAgentNoFailoverCandidate
         expr: sum by (scope) (patroni_replica * patroni_postgres_running * (patroni_failover_priority > bool 0)) == 0
@@ -110,7 +110,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Cluster {{ $labels.scope }} has no running replica that may become leader.'
-          runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+          runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
 
       - alert: HaAgentLeaderChanged
         expr: >-
@@ -120,7 +120,7 @@ groups:
           severity: info
         annotations:
           summary: 'Cluster {{ $labels.scope }} has promoted a server in the last five minutes.'
-          runbook_url: docs/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
+          runbook_url: docs/operate/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
 
       - alert: HaAgentReplicaNotStreaming
         expr: patroni_postgres_streaming == 0 and patroni_replica == 1
@@ -129,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The replica {{ $labels.scope }}/{{ $labels.name }} is not streaming.'
-          runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+          runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
 
       - alert: HaAgentReplicationLag
         expr: haagent_replication_lag_seconds > 60
@@ -138,7 +138,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The replica {{ $labels.scope }}/{{ $labels.name }} is more than a minute behind.'
-          runbook_url: docs/troubleshooting.md#a-replica-lags
+          runbook_url: docs/operate/troubleshooting.md#a-replica-lags
 
       - alert: HaAgentStartupStalled
         expr: haagent_startup_stalled == 1
@@ -147,7 +147,7 @@ groups:
           severity: warning
         annotations:
           summary: 'PostgreSQL on {{ $labels.scope }}/{{ $labels.name }} is starting but makes no progress.'
-          runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+          runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
 
       - alert: HaAgentSlotRetainsWal
         expr: haagent_slot_kept_bytes > 10 * 1024 ^ 3
@@ -156,7 +156,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The slot {{ $labels.slot }} on {{ $labels.scope }}/{{ $labels.name }} retains more than 10 GiB of WAL.'
-          runbook_url: docs/troubleshooting.md#a-replication-slot-fills-the-disk
+          runbook_url: docs/operate/troubleshooting.md#a-replication-slot-fills-the-disk
 
       - alert: HaAgentLogicalSlotLost
         expr: max by (scope, slot) (haagent_logical_slot_recreated) == 1
@@ -164,7 +164,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The logical slot {{ $labels.slot }} of cluster {{ $labels.scope }} was lost.'
-          runbook_url: docs/troubleshooting.md#a-logical-slot-was-lost
+          runbook_url: docs/operate/troubleshooting.md#a-logical-slot-was-lost
 
       - alert: HaAgentUnarchivedWal
         expr: haagent_unarchived_wal_files > 0
@@ -173,7 +173,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.scope }}/{{ $labels.name }} has WAL that the archive lacks.'
-          runbook_url: docs/troubleshooting.md#a-former-primary-has-unarchived-wal
+          runbook_url: docs/operate/troubleshooting.md#a-former-primary-has-unarchived-wal
 
       - alert: HaAgentProblem
         expr: haagent_has_problem == 1
@@ -182,7 +182,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.scope }}/{{ $labels.name }} needs an operator. "haagentctl list" shows the problem.'
-          runbook_url: docs/troubleshooting.md#troubleshooting
+          runbook_url: docs/operate/troubleshooting.md#troubleshooting
 
       - alert: HaAgentPaused
         expr: max by (scope) (patroni_is_paused) == 1
@@ -191,7 +191,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Automatic failover of cluster {{ $labels.scope }} has been paused for an hour.'
-          runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+          runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
 
       - alert: HaAgentPendingRestart
         expr: patroni_pending_restart == 1
@@ -200,7 +200,7 @@ groups:
           severity: info
         annotations:
           summary: 'A changed parameter on {{ $labels.scope }}/{{ $labels.name }} requires a restart.'
-          runbook_url: docs/troubleshooting.md#a-setting-has-no-effect
+          runbook_url: docs/operate/troubleshooting.md#a-setting-has-no-effect
 
       - alert: HaAgentInvalidSetting
         expr: max by (scope) (haagent_invalid_settings) > 0
@@ -209,7 +209,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The dynamic configuration of cluster {{ $labels.scope }} has an invalid setting.'
-          runbook_url: docs/troubleshooting.md#a-setting-has-no-effect
+          runbook_url: docs/operate/troubleshooting.md#a-setting-has-no-effect
 
       - alert: HaAgentUnreadableRecord
         expr: max by (scope) (haagent_unreadable_records) > 0
@@ -218,7 +218,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A DCS key of cluster {{ $labels.scope }} is unreadable.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentGuardMissing
         expr: haagent_guard_state > 1
@@ -227,7 +227,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The lease guard of {{ $labels.scope }}/{{ $labels.name }} is missing or has fired.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentWatchdogUnusable
         expr: haagent_watchdog_state == 2
@@ -236,7 +236,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The required watchdog of {{ $labels.scope }}/{{ $labels.name }} is not usable.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentTimingMarginSmall
         expr: increase(haagent_timing_margin_warnings_total[1h]) > 3
@@ -244,7 +244,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Repeated delays ({{ $labels.cause }}) put the lease of {{ $labels.scope }}/{{ $labels.name }} at risk.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentFailoverProfileBlocked
         expr: haagent_short_timing_blocked == 1
@@ -253,7 +253,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The configured failover profile is not in force on {{ $labels.scope }}/{{ $labels.name }}.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentInternalError
         expr: increase(haagent_internal_errors_total[10m]) > 0
@@ -261,7 +261,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The agent of {{ $labels.scope }}/{{ $labels.name }} has hit a bug. Log event 1030 has the stack trace.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentLogRecordsLost
         expr: increase(haagent_log_records_lost_total[10m]) > 0
@@ -269,7 +269,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The agent of {{ $labels.scope }}/{{ $labels.name }} is losing log records.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
 
       - alert: HaAgentCertificateExpiring
         expr: haagent_restapi_certificate_expiry - time() < 14 * 86400
@@ -277,4 +277,4 @@ groups:
           severity: warning
         annotations:
           summary: 'The REST API certificate of {{ $labels.scope }}/{{ $labels.name }} expires within 14 days.'
-          runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected

@@ -4,7 +4,7 @@ using HaAgent.Build.Compilation;
 
 namespace HaAgent.Build.Packaging;
 
-/// <summary>Puts the files of a package into a tree. docs/installation.md describes them.</summary>
+/// <summary>Puts the files of a package into a tree. docs/start/installation.md describes them.</summary>
 internal sealed class PackageContents(Release release, PackageFormat format, PackageTree tree)
 {
     public const string MainPackage = "haagent";

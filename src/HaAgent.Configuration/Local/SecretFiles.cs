@@ -10,7 +10,7 @@ namespace HaAgent.Configuration.Local;
 /// Reads passwords and tokens that are kept outside the configuration. Instead of a secret <c>KEY</c>, the
 /// configuration can specify a file in <c>KEY_file</c> or a systemd credential in <c>KEY_credential</c>.
 /// </summary>
-/// <remarks>See docs/security.md and systemd.exec(5), "Credentials".</remarks>
+/// <remarks>See docs/configure/security.md and systemd.exec(5), "Credentials".</remarks>
 public static class SecretFiles
 {
     private const string CredentialsVariable = "CREDENTIALS_DIRECTORY";

@@ -71,8 +71,9 @@ public static class CommandPolicySchema
     };
 
     /// <summary>
-    /// With <c>false</c>, this member ignores the <see href="docs/security.md#settings-that-run-commands">settings that
-    /// run commands</see> in the dynamic configuration, and its API refuses them.
+    /// With <c>false</c>, this member ignores the
+    /// <see href="docs/configure/security.md#settings-that-run-commands">settings that run commands</see> in the
+    /// dynamic configuration, and its API refuses them.
     /// </summary>
     public static readonly Setting<bool> FromDcs = Section
         .Add("commands_from_dcs", Flag, true)

@@ -97,8 +97,8 @@ public sealed record CtlOptions
 public static class CtlSchema
 {
     /// <summary>
-    /// <c>haagentctl</c> and the agent use these settings for <see href="docs/security.md#to-other-members">requests to
-    /// other members</see>.
+    /// <c>haagentctl</c> and the agent use these settings for
+    /// <see href="docs/configure/security.md#to-other-members">requests to other members</see>.
     /// </summary>
     public static readonly SettingSection Section = new("ctl") { VariablePrefix = "CTL_" };
 

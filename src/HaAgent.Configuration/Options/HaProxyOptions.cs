@@ -6,7 +6,7 @@ using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>The section <c>haagent.haproxy</c> of the local configuration; see docs/haproxy.md.</summary>
+/// <summary>The section <c>haagent.haproxy</c> of the local configuration; see docs/configure/haproxy.md.</summary>
 /// <param name="Sockets">The admin sockets to which the agent pushes. Empty disables the push.</param>
 /// <param name="Backends">The backends of this cluster. Not empty if there are sockets.</param>
 /// <param name="AgentCheckPort">The port on which the agent answers agent checks, or null.</param>
@@ -59,7 +59,7 @@ public static class HaProxySchema
     public static readonly SettingSection Section = new("haagent.haproxy") { ReadOptions = HaProxyOptions.Read };
 
     /// <summary>
-    /// The admin sockets of HAProxy to which the agent <see href="docs/haproxy.md#the-push">pushes changes of
+    /// The admin sockets of HAProxy to which the agent <see href="docs/configure/haproxy.md#the-push">pushes changes of
     /// role</see>: absolute paths or <c>HOST:PORT</c>.
     /// </summary>
     public static readonly Setting<HaProxySocket[]?> Sockets = Section.Optional("sockets", ListOf(Socket));
@@ -79,8 +79,8 @@ public static class HaProxySchema
     );
 
     /// <summary>
-    /// The port for <see href="docs/haproxy.md#the-agent-check">HAProxy's agent check</see>, on the addresses of
-    /// <c>restapi.listen</c>.
+    /// The port for <see href="docs/configure/haproxy.md#the-agent-check">HAProxy's agent check</see>, on the addresses
+    /// of <c>restapi.listen</c>.
     /// </summary>
     public static readonly Setting<int?> AgentCheckPort = Section.Optional("agent_check_port", PortNumber);
 }

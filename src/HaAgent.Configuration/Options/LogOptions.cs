@@ -112,7 +112,7 @@ public static class LogSchema
         Lint = LintFormat,
     };
 
-    /// <summary>See <see href="docs/logs.md">Logging</see>.</summary>
+    /// <summary>See <see href="docs/reference/logs.md">Logging</see>.</summary>
     public static readonly SettingSection Section = new("log") { VariablePrefix = "LOG_", FindWarnings = Warn };
 
     /// <summary><c>json</c> writes one object per line.</summary>
@@ -196,7 +196,8 @@ public static class LogSchema
     );
 
     /// <summary>
-    /// The number of lines that may <see href="docs/logs.md#if-the-log-cannot-be-written">wait to be written</see>.
+    /// The number of lines that may <see href="docs/reference/logs.md#if-the-log-cannot-be-written">wait to be
+    /// written</see>.
     /// </summary>
     public static readonly Setting<int> MaxQueueSize = Section.Add("max_queue_size", Integer(0), 1000);
 

@@ -205,8 +205,8 @@ public static class RestApiSchema
     );
 
     /// <summary>
-    /// See <see href="docs/rest-api.md">REST API</see> and <see href="docs/security.md#rest-access-control">REST access
-    /// control</see>.
+    /// See <see href="docs/reference/rest-api.md">REST API</see> and
+    /// <see href="docs/configure/security.md#rest-access-control">REST access control</see>.
     /// </summary>
     public static readonly SettingSection Section = new("restapi") { VariablePrefix = "RESTAPI_", IsRequired = true };
 
@@ -266,7 +266,7 @@ public static class RestApiSchema
 
     /// <summary>
     /// The server certificate, followed by its intermediate certificates. It turns on
-    /// <see href="docs/rest-api.md#tls">TLS</see>.
+    /// <see href="docs/reference/rest-api.md#tls">TLS</see>.
     /// </summary>
     public static readonly Setting<string?> Certificate = Section
         .Optional("certfile", FilePath)
@@ -321,7 +321,9 @@ public static class RestApiSchema
         Lenient
     );
 
-    /// <summary>Only Patroni uses it. The API has <see href="docs/rest-api.md#limits">fixed limits</see>.</summary>
+    /// <summary>
+    /// Only Patroni uses it. The API has <see href="docs/reference/rest-api.md#limits">fixed limits</see>.
+    /// </summary>
     /// <value>ignored</value>
     public static readonly Setting ThreadPoolSize = Section.Optional("thread_pool_size", Integer(5), Lenient);
 }

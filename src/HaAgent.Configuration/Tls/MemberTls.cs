@@ -8,7 +8,7 @@ namespace HaAgent.Configuration.Tls;
 
 /// <summary>
 /// Creates the TLS options for requests to the REST API of members: which server certificates are accepted, and which
-/// client certificate is presented. See docs/security.md, "Outgoing connections".
+/// client certificate is presented. See docs/configure/security.md, "Outgoing connections".
 /// </summary>
 public static class MemberTls
 {

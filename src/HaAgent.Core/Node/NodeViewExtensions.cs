@@ -102,7 +102,7 @@ internal static class NodeViewExtensions
 
     /// <summary>
     /// Returns whether the server accepts writes or could start to do so without further action by the agent. A server
-    /// in an unknown state counts as writable (invariant S6 of docs/invariants.md).
+    /// in an unknown state counts as writable (invariant S6 of docs/develop/invariants.md).
     /// </summary>
     public static bool MayBeWritable(this NodeView view)
     {
@@ -299,7 +299,7 @@ internal static class NodeViewExtensions
     /// <summary>Returns the primary to use for a divergence check or a repair, or null if there is none.</summary>
     /// <remarks>
     /// In a standby cluster this is the remote primary. The remote primary publishes no state, so a job must query it
-    /// before changing or removing data (invariant S5 of docs/invariants.md).
+    /// before changing or removing data (invariant S5 of docs/develop/invariants.md).
     /// </remarks>
     public static Upstream? GetRunningPrimary(this NodeView view)
     {

@@ -16,7 +16,9 @@ namespace HaAgent.Core.Node;
 /// <param name="ForShutdown">
 /// True if the switchover takes place because the agent is exiting, rather than because of a request.
 /// </param>
-/// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
+/// <remarks>
+/// docs/operate/operations.md describes the procedure, and docs/safety/guarantees.md explains why no commit is lost.
+/// </remarks>
 public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operation
 {
     public SwitchoverStep Step { get; internal init; }

@@ -2,7 +2,9 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Diagnostics.Explanations;
 
-/// <summary>How a decision to wait ends. docs/decisions.md prints the texts, which have no final period.</summary>
+/// <summary>
+/// How a decision to wait ends. docs/reference/rules.md prints the texts, which have no final period.
+/// </summary>
 internal abstract record WaitEnd
 {
     private WaitEnd() { }
@@ -17,7 +19,7 @@ internal abstract record WaitEnd
     public sealed record Action(string Description) : WaitEnd;
 
     /// <summary>Unless the cause ends by itself, an operator must decide.</summary>
-    /// <param name="Situation">The heading in docs/decisions.md.</param>
+    /// <param name="Situation">The heading in docs/reference/rules.md.</param>
     /// <param name="Why">Why no automatic action is safe.</param>
     /// <param name="Advice">The text that precedes the command.</param>
     /// <param name="Command">The command, with the placeholders <c>CLUSTER</c> and <c>MEMBER</c>.</param>

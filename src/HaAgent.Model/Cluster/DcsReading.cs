@@ -16,7 +16,7 @@ public abstract record DcsReading
 
     /// <summary>
     /// The DCS gave no usable response before the deadline. This result proves neither that the leader lock is held nor
-    /// that it is lost (S6 in docs/invariants.md).
+    /// that it is lost (S6 in docs/develop/invariants.md).
     /// </summary>
     public sealed record Unavailable(DcsFailure Failure) : DcsReading;
 }

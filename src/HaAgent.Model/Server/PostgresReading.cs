@@ -158,7 +158,7 @@ public abstract record SqlReading
 
     /// <summary>
     /// The query has not run yet, has timed out or has failed. The server counts as neither healthy nor dead (S6 in
-    /// docs/invariants.md).
+    /// docs/develop/invariants.md).
     /// </summary>
     public sealed record Unknown(string Detail) : SqlReading;
 

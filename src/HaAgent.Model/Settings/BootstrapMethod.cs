@@ -78,12 +78,13 @@ public static class BootstrapSchema
     /// <summary>
     /// Only a member whose file has this section may create a cluster. <b>Changing the section has no effect on an
     /// existing cluster.</b> <c>&lt;method&gt;</c> is the name of a
-    /// <see href="docs/scripts.md#custom-bootstrap-methods">custom bootstrap method</see>.
+    /// <see href="docs/configure/scripts.md#custom-bootstrap-methods">custom bootstrap method</see>.
     /// </summary>
     public static readonly SettingSection Section = new("bootstrap");
 
     /// <summary>
-    /// The first <see href="docs/settings.md#dynamic-configuration">dynamic configuration</see> of the cluster.
+    /// The first <see href="docs/reference/settings.md#dynamic-configuration">dynamic configuration</see> of the
+    /// cluster.
     /// </summary>
     public static readonly Setting<JsonObject?> Dcs = Section.Optional("dcs", Mapping, RequiredByValidation);
 

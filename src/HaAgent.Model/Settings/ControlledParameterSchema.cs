@@ -19,8 +19,9 @@ public static class ControlledParameterSchema
     private static readonly SettingType<string> OnOrOff = Flag.Select(isOn => isOn ? "on" : "off").WithoutLint();
 
     /// <summary>
-    /// These parameters <see href="docs/postgresql-parameters.md#parameters-that-must-be-equal-on-all-members">must be
-    /// equal on all members</see>, so the agent ignores them in the local file.
+    /// These parameters
+    /// <see href="docs/configure/postgresql-parameters.md#parameters-that-must-be-equal-on-all-members">must be equal
+    /// on all members</see>, so the agent ignores them in the local file.
     /// </summary>
     public static readonly SettingSection Section = new(
         "postgresql.parameters",

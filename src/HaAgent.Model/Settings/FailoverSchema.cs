@@ -7,18 +7,18 @@ namespace HaAgent.Model.Settings;
 /// <summary>Declares the settings that control failovers.</summary>
 public static class FailoverSchema
 {
-    /// <summary>See <see href="docs/failover.md">Failover</see>.</summary>
+    /// <summary>See <see href="docs/operate/failover.md">Failover</see>.</summary>
     public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Failover");
 
     /// <summary>
-    /// <see href="docs/operations.md#use-maintenance-mode">Maintenance mode</see>. <c>haagentctl pause</c> and
+    /// <see href="docs/operate/operations.md#use-maintenance-mode">Maintenance mode</see>. <c>haagentctl pause</c> and
     /// <c>resume</c> set it.
     /// </summary>
     public static readonly Setting<bool> Pause = Section.Add("pause", Flag, false, Critical);
 
     /// <summary>
-    /// The primary <see href="docs/etcd-outages.md#enable-failsafe-mode">stays writable during a DCS outage</see> while
-    /// it reaches all members.
+    /// The primary <see href="docs/operate/etcd-outages.md#enable-failsafe-mode">stays writable during a DCS
+    /// outage</see> while it reaches all members.
     /// </summary>
     public static readonly Setting<bool> FailsafeMode = Section.Add("failsafe_mode", Flag, false, Critical);
 
@@ -31,8 +31,8 @@ public static class FailoverSchema
     public static readonly Setting<bool> CheckTimeline = Section.Add("check_timeline", Flag, false);
 
     /// <summary>
-    /// How long a <see href="docs/failover.md#when-postgresql-crashes-on-the-primary">crashed primary</see> may recover
-    /// before a failover. If it is not set, the agent chooses the faster way, and allows a recovery 300 s.
+    /// How long a <see href="docs/operate/failover.md#when-postgresql-crashes-on-the-primary">crashed primary</see> may
+    /// recover before a failover. If it is not set, the agent chooses the faster way, and allows a recovery 300 s.
     /// </summary>
     /// <value>automatic</value>
     public static readonly Setting<TimeSpan?> StartTimeout = Section
@@ -41,8 +41,8 @@ public static class FailoverSchema
 
     /// <summary>
     /// How long a fast shutdown of the primary may take before it is
-    /// <see href="docs/failover.md#a-shutdown-that-hangs">escalated</see>. 0 means as long as it makes progress.
-    /// Applies only in synchronous mode.
+    /// <see href="docs/operate/failover.md#a-shutdown-that-hangs">escalated</see>. 0 means as long as it makes
+    /// progress. Applies only in synchronous mode.
     /// </summary>
     public static readonly Setting<TimeSpan> StopTimeout = Section
         .Add("primary_stop_timeout", Seconds(0), 0)
@@ -50,13 +50,13 @@ public static class FailoverSchema
 
     /// <summary>
     /// How long a replica that still receives WAL
-    /// <see href="docs/failover.md#delay-a-failover-with-primary_race_backoff">delays an election</see>.
+    /// <see href="docs/operate/failover.md#delay-a-failover-with-primary_race_backoff">delays an election</see>.
     /// </summary>
     public static readonly Setting<TimeSpan> RaceBackoff = Section.Add("primary_race_backoff", Seconds(0), 0);
 
     /// <summary>
-    /// How long a <see href="docs/failover.md#a-primary-that-is-alive-but-cannot-serve">write fault</see> may last
-    /// before a failover or a restart in place. With <c>off</c>, the fault is only reported.
+    /// How long a <see href="docs/operate/failover.md#a-primary-that-is-alive-but-cannot-serve">write fault</see> may
+    /// last before a failover or a restart in place. With <c>off</c>, the fault is only reported.
     /// </summary>
     /// <value>as <c>ttl</c></value>
     public static readonly Setting<TimeSpan?> UnwritableTimeout = Section.Optional(

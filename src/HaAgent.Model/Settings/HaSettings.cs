@@ -5,7 +5,7 @@ namespace HaAgent.Model.Settings;
 
 /// <summary>The effective settings that the decision rules use, after defaults and limits are applied.</summary>
 /// <remarks>
-/// <see cref="HaSettingsReader"/> builds them. docs/settings.md lists the defaults and limits.
+/// <see cref="HaSettingsReader"/> builds them. docs/reference/settings.md lists the defaults and limits.
 /// </remarks>
 public sealed record HaSettings
 {

@@ -46,7 +46,7 @@ public sealed record OperatorCommands
 /// <summary>Declares the settings of the operator's scripts.</summary>
 public static class ScriptSchema
 {
-    /// <summary>See <see href="docs/scripts.md">Callbacks, hooks and custom methods</see>.</summary>
+    /// <summary>See <see href="docs/configure/scripts.md">Callbacks, hooks and custom methods</see>.</summary>
     public static readonly SettingSection Section = new("postgresql", SettingScope.Both, "Callbacks and hooks");
 
     /// <summary>The commands that run after an event of the server.</summary>

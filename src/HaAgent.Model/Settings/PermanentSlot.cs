@@ -122,8 +122,8 @@ public static class SlotSchema
     private static readonly SettingType<string> Field = Line.WithoutLint();
 
     /// <summary>
-    /// See <see href="docs/replication-slots.md">Permanent replication slots</see>. <c>&lt;name&gt;</c> has 1 to 63
-    /// lowercase letters, digits or underscores.
+    /// See <see href="docs/operate/replication-slots.md">Permanent replication slots</see>. <c>&lt;name&gt;</c> has 1
+    /// to 63 lowercase letters, digits or underscores.
     /// </summary>
     public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Replication slots");
 

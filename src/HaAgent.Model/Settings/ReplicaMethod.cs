@@ -114,8 +114,8 @@ public sealed record ReplicaMethod
 public static class ReplicaSchema
 {
     /// <summary>
-    /// <c>&lt;method&gt;</c> is the name of a <see href="docs/scripts.md#custom-replica-creation-methods">custom
-    /// replica creation method</see>.
+    /// <c>&lt;method&gt;</c> is the name of a
+    /// <see href="docs/configure/scripts.md#custom-replica-creation-methods">custom replica creation method</see>.
     /// </summary>
     public static readonly SettingSection Section = new("postgresql", SettingScope.Both, "Replica creation and rewind");
 

@@ -9,7 +9,7 @@ public static partial class ServerSchema
 {
     private static readonly SettingType ParameterKey = Scalar.Where(IsParameterName, "is not a valid parameter name");
 
-    /// <summary>See <see href="docs/postgresql-parameters.md">PostgreSQL parameters</see>.</summary>
+    /// <summary>See <see href="docs/configure/postgresql-parameters.md">PostgreSQL parameters</see>.</summary>
     public static readonly SettingSection Files = new(
         "postgresql",
         SettingScope.Both,
@@ -64,7 +64,7 @@ public static partial class ServerSchema
 
     /// <summary>
     /// How long the agent waits for the server to start, and at most for
-    /// <see href="docs/scripts.md#a-wrapper-for-pg_ctl"><c>pg_ctl promote</c></see>.
+    /// <see href="docs/configure/scripts.md#a-wrapper-for-pg_ctl"><c>pg_ctl promote</c></see>.
     /// </summary>
     public static readonly Setting<TimeSpan> PgCtlTimeout = Programs.Add(
         "pg_ctl_timeout",
@@ -85,8 +85,8 @@ public static partial class ServerSchema
     );
 
     /// <summary>
-    /// Has no effect, because the agent <see href="docs/postgresql-parameters.md#lines-in-pg_hbaconf">needs no local
-    /// replication login</see>.
+    /// Has no effect, because the agent <see href="docs/configure/postgresql-parameters.md#lines-in-pg_hbaconf">needs
+    /// no local replication login</see>.
     /// </summary>
     /// <value>ignored</value>
     public static readonly Setting UseUnixSocketRepl = Programs.Optional(
@@ -108,7 +108,7 @@ public static partial class ServerSchema
 
     /// <summary>
     /// Another file name in <c>bin_dir</c>, or an absolute path, such as that of a
-    /// <see href="docs/scripts.md#a-wrapper-for-pg_ctl">wrapper</see>.
+    /// <see href="docs/configure/scripts.md#a-wrapper-for-pg_ctl">wrapper</see>.
     /// </summary>
     /// <value>the program's name</value>
     public static readonly Setting<string?> BinName = ProgramNames

@@ -17,10 +17,10 @@ public enum SettingScope
 /// cref="Path"/> offers the same settings there too.
 /// </summary>
 /// <param name="Path">A dotted path; empty for the top level.</param>
-/// <param name="Title">The heading in docs/settings.md; null for the first key of the path.</param>
+/// <param name="Title">The heading in docs/reference/settings.md; null for the first key of the path.</param>
 /// <remarks>
 /// Declare a section and its settings as the static fields of one class. Their doc comments are the text of
-/// docs/settings.md. See docs/adr/0064-declare-each-setting-once.md.
+/// docs/reference/settings.md. See docs/adr/0064-declare-each-setting-once.md.
 /// </remarks>
 public sealed record SettingSection(string Path, SettingScope Scope = SettingScope.Local, string? Title = null)
 {

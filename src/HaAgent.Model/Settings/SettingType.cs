@@ -25,7 +25,7 @@ public sealed record ValueProblem(string Requirement)
 }
 
 /// <summary>The values that a setting accepts. <see cref="SettingTypes"/> has the common types.</summary>
-/// <param name="Name">Completes "must be" in messages, and appears in docs/settings.md.</param>
+/// <param name="Name">Completes "must be" in messages, and appears in docs/reference/settings.md.</param>
 /// <param name="Convert">
 /// Returns the parsed value. For an invalid one it returns null, or a more specific <see cref="ValueProblem"/>.
 /// </param>

@@ -85,7 +85,7 @@ public static class SyncSchema
             SyncSettings.ReadMode(node) is null ? "didn't pass validation: invalid value for synchronous_mode" : null,
     };
 
-    /// <summary>See <see href="docs/synchronous-replication.md">Synchronous replication</see>.</summary>
+    /// <summary>See <see href="docs/operate/synchronous-replication.md">Synchronous replication</see>.</summary>
     public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Synchronous replication");
 
     /// <summary>
@@ -98,7 +98,7 @@ public static class SyncSchema
 
     /// <summary>
     /// Consumers of failover slots
-    /// <see href="docs/replication-slots.md#keep-a-consumer-from-getting-ahead-of-the-standbys">wait for the
+    /// <see href="docs/operate/replication-slots.md#keep-a-consumer-from-getting-ahead-of-the-standbys">wait for the
     /// synchronous standbys</see>. Needs PostgreSQL 17, <c>synchronous_mode</c> and <c>use_slots</c>.
     /// </summary>
     public static readonly Setting<bool> ManageSlots = Section.Add(SyncSettings.ManageSlotsKey, Flag, false);

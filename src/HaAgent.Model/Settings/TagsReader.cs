@@ -177,8 +177,8 @@ public static class TagSchema
     public static readonly Setting<bool> NoStream = Section.Add("nostream", Flag, false);
 
     /// <summary>
-    /// Any other tag is only published, and <see href="docs/rest-api.md#health-checks">health checks</see> can select
-    /// members by it.
+    /// Any other tag is only published, and <see href="docs/reference/rest-api.md#health-checks">health checks</see>
+    /// can select members by it.
     /// </summary>
     public static readonly Setting Custom = Section.Optional("<name>", Anything);
 

@@ -245,7 +245,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
     private static IOException CreateSaveError(KeptWalDirectory kept, string cause) =>
         new(
             $"the unarchived WAL in {kept.Root} cannot be saved: {cause}. "
-                + "Fix archiving, set haagent.diverged_wal.dir, or discard the files (docs/troubleshooting.md)"
+                + "Fix archiving, set haagent.diverged_wal.dir, or discard the files (docs/operate/troubleshooting.md)"
         );
 
     /// <summary>The name includes the system identifier, so that a later cluster never archives these files.</summary>

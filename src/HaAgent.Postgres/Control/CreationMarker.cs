@@ -5,8 +5,8 @@ namespace HaAgent.Postgres.Control;
 /// <summary>A file next to the data directory that indicates that the agent is still creating that directory.</summary>
 /// <remarks>
 /// The marker is written before the creation begins and removed when the creation is complete. After a crash during
-/// creation, the agent deletes the directory's contents only if the marker exists (S5 in docs/invariants.md). The
-/// marker is outside the directory because pg_basebackup requires an empty target.
+/// creation, the agent deletes the directory's contents only if the marker exists (S5 in docs/develop/invariants.md).
+/// The marker is outside the directory because pg_basebackup requires an empty target.
 /// <para>
 /// The first line names the creation method. Further lines list the tablespace directories that were empty before the
 /// creation. Once the server has accepted connections, the line <c>served</c> replaces that list. If the creation fails

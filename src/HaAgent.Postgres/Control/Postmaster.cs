@@ -84,8 +84,8 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>
     /// Kills the backends of a postmaster that died while no agent was running. Such backends could acknowledge a
-    /// commit after another node has become the leader (S1 in docs/invariants.md), and they prevent a new server from
-    /// starting.
+    /// commit after another node has become the leader (S1 in docs/develop/invariants.md), and they prevent a new
+    /// server from starting.
     /// </summary>
     /// <returns>The largest number of processes found in one scan.</returns>
     /// <remarks>
@@ -329,7 +329,7 @@ internal sealed class Postmaster : IDisposable
     /// <remarks>
     /// A backend notices the death of its postmaster only when it next waits. Until then the backend can finish and
     /// acknowledge a commit. The server therefore counts as stopped only when none of its processes remain. While any
-    /// remain, the agent neither starts a server nor releases the leader lock (S1 in docs/invariants.md).
+    /// remain, the agent neither starts a server nor releases the leader lock (S1 in docs/develop/invariants.md).
     /// </remarks>
     private async Task HandleExitAsync(TrackedProcess tracked, TaskCompletionSource exitCompletion)
     {

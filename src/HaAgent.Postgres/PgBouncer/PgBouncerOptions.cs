@@ -8,7 +8,7 @@ using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Postgres.PgBouncer;
 
-/// <summary>The section <c>haagent.pgbouncer</c> of the local configuration. See docs/pgbouncer.md.</summary>
+/// <summary>The section <c>haagent.pgbouncer</c> of the local configuration. See docs/configure/pgbouncer.md.</summary>
 public sealed record PgBouncerOptions
 {
     public const string Section = "haagent.pgbouncer";
@@ -102,7 +102,7 @@ public static class PgBouncerSchema
         Traits = RejectsEmpty,
     };
 
-    /// <summary>The <see href="docs/pgbouncer.md">PgBouncer</see> on this host, or its Unix socket.</summary>
+    /// <summary>The <see href="docs/configure/pgbouncer.md">PgBouncer</see> on this host, or its Unix socket.</summary>
     /// <value>127.0.0.1:6432 with <c>databases_file</c> set</value>
     public static readonly Setting<PoolerAddress?> Address = Section.Optional(
         "address",
@@ -148,7 +148,7 @@ public static class PgBouncerSchema
 
     /// <summary>
     /// The login for the admin consoles: <c>username</c>, <c>password</c> and the other keys of a user in
-    /// <see href="docs/settings.md#postgresqlauthentication"><c>postgresql.authentication</c></see>.
+    /// <see href="docs/reference/settings.md#postgresqlauthentication"><c>postgresql.authentication</c></see>.
     /// </summary>
     /// <value>the user <c>pgbouncer</c></value>
     public static readonly Setting<JsonObject?> User = Section.Optional("authentication", Mapping);

@@ -52,9 +52,9 @@ internal static class DivergedWalSchema
     public static readonly SettingSection Section = new("haagent.diverged_wal") { Traits = RejectsEmpty };
 
     /// <summary>
-    /// Where <see href="docs/failover.md#find-the-commits-that-a-failover-lost">diverged WAL is saved</see>, and
-    /// <see href="docs/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived WAL</see>. Each member uses
-    /// the subdirectory <c>SCOPE-NAME-PORT</c>.
+    /// Where <see href="docs/operate/failover.md#find-the-commits-that-a-failover-lost">diverged WAL is saved</see>,
+    /// and <see href="docs/operate/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived WAL</see>. Each
+    /// member uses the subdirectory <c>SCOPE-NAME-PORT</c>.
     /// </summary>
     /// <value>next to <c>data_dir</c></value>
     public static readonly Setting<string?> Directory = Section.Optional(

@@ -13,7 +13,7 @@ namespace HaAgent.Postgres.Settings;
 /// </summary>
 /// <remarks>
 /// Invalid dynamic settings never cause an exception. They are reported in <see cref="Warnings"/>. See
-/// docs/postgresql-parameters.md.
+/// docs/configure/postgresql-parameters.md.
 /// </remarks>
 public sealed class PostgresEffectiveConfiguration
 {

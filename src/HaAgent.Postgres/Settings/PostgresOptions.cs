@@ -190,8 +190,8 @@ public static class PostgresSchema
         );
 
     /// <summary>
-    /// The section also takes the <see href="docs/settings.md#local-or-dynamic-configuration">settings that can be
-    /// local or dynamic</see>.
+    /// The section also takes the <see href="docs/reference/settings.md#local-or-dynamic-configuration">settings that
+    /// can be local or dynamic</see>.
     /// </summary>
     public static readonly SettingSection Section = new("postgresql")
     {
@@ -231,7 +231,7 @@ public static class PostgresSchema
     );
 
     /// <summary>
-    /// The directory of <c>postgresql.conf</c>, as in the <see href="docs/debian.md">Debian layout</see>.
+    /// The directory of <c>postgresql.conf</c>, as in the <see href="docs/start/debian.md">Debian layout</see>.
     /// </summary>
     /// <value>as <c>data_dir</c></value>
     public static readonly Setting<string?> ConfigDirectory = Section.Optional("config_dir", FullPath);

@@ -72,7 +72,7 @@ internal static class UserSchema
     /// <c>PATRONI_REPLICATION_</c> and <c>PATRONI_REWIND_</c>. Without a <c>rewind</c> section, the superuser is used.
     /// The agent creates the roles when it bootstraps a cluster. A later change of these settings does not alter the
     /// roles. The keys after <c>password</c> are
-    /// <see href="docs/postgresql-parameters.md#tls-connections-to-postgresql">libpq's parameters</see>.
+    /// <see href="docs/configure/postgresql-parameters.md#tls-connections-to-postgresql">libpq's parameters</see>.
     /// </summary>
     public static readonly SettingSection Superuser = new("postgresql.authentication.superuser")
     {

@@ -112,7 +112,7 @@ internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle serv
     /// <summary>Runs crash recovery if necessary, and then pg_rewind.</summary>
     /// <param name="requestPermission">
     /// Asks the rules for permission just before pg_rewind runs. Crash recovery can take hours, and the leader may have
-    /// changed since the job began (S5 in docs/invariants.md).
+    /// changed since the job began (S5 in docs/develop/invariants.md).
     /// </param>
     public async Task<JobResult> RewindAsync(
         JobSpec.Rewind rewind,
@@ -136,7 +136,7 @@ internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle serv
 
     /// <summary>
     /// Discards the data directory. If the job names a leader, first verifies that the leader is a running primary of
-    /// the same cluster (S5 in docs/invariants.md), and saves any diverged WAL unless an operator requested the
+    /// the same cluster (S5 in docs/develop/invariants.md), and saves any diverged WAL unless an operator requested the
     /// discard.
     /// </summary>
     public async Task<JobResult> DiscardAsync(

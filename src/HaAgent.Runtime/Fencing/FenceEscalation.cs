@@ -9,7 +9,7 @@ namespace HaAgent.Runtime.Fencing;
 
 /// <summary>
 /// Fences the local server: ensures that it cannot acknowledge a write after a deadline (invariants S1 and S2 in
-/// docs/invariants.md).
+/// docs/develop/invariants.md).
 /// </summary>
 /// <param name="guard">The separate process that stops the server if this agent misses the deadline.</param>
 /// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>

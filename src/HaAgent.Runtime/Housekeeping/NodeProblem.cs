@@ -69,7 +69,7 @@ internal static class NodeProblem
         if (view.State.Data.Record.HasNewerHistory || (view.HasDiverged() && view.HasNewerHistory()))
         {
             return "the local history may be newer than the leader's, so it is neither rewound nor removed; "
-                + $"decide which history to keep (docs/restore.md); {Advise(view, Waits.UnusableData)}";
+                + $"decide which history to keep (docs/operate/restore.md); {Advise(view, Waits.UnusableData)}";
         }
 
         if (view.IsLeaderless() && view.IsReplica() && !view.IsPaused() && FindElectionBlocker(view) is { } reason)

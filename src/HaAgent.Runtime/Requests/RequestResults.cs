@@ -7,7 +7,7 @@ namespace HaAgent.Runtime.Requests;
 
 /// <summary>
 /// Derives the outcome and the response text of a request that has finished. The texts are Patroni's; see
-/// docs/rest-api.md.
+/// docs/reference/rest-api.md.
 /// </summary>
 internal static class RequestResults
 {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Doctor;
 
-/// <summary>The measurements for <c>haagentctl doctor</c>; see docs/doctor.md.</summary>
+/// <summary>The measurements for <c>haagentctl doctor</c>; see docs/operate/doctor.md.</summary>
 internal sealed class DoctorFeature : IAgentFeature
 {
     public void AddServices(IServiceCollection services, FeatureContext agent)

@@ -68,7 +68,8 @@ internal static class WebhookSchema
     internal static readonly SettingSection Section = new("haagent") { Traits = RejectsEmpty };
 
     /// <summary>
-    /// The <see href="docs/events.md#webhooks">webhooks</see>. <c>&lt;n&gt;</c> stands for an entry of the list.
+    /// The <see href="docs/operate/events.md#webhooks">webhooks</see>. <c>&lt;n&gt;</c> stands for an entry of the
+    /// list.
     /// </summary>
     public static readonly Setting<JsonArray?> Webhooks = Section.Optional(
         "webhooks",

@@ -20,7 +20,9 @@ using Polly.Timeout;
 namespace HaAgent.Events;
 
 /// <summary>Posts events to one webhook in order, from a bounded queue. Thread-safe.</summary>
-/// <remarks>The headers and the signature follow the Standard Webhooks specification; see docs/events.md.</remarks>
+/// <remarks>
+/// The headers and the signature follow the Standard Webhooks specification; see docs/operate/events.md.
+/// </remarks>
 internal sealed class WebhookSender : IDisposable
 {
     private const int QueueLength = 256;

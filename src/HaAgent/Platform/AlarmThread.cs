@@ -5,8 +5,9 @@ namespace HaAgent.Platform;
 /// <summary>A time provider whose timers fire on a dedicated thread.</summary>
 /// <remarks>
 /// .NET timers fire on the thread pool. If the pool were starved, the HA loop would sleep past the expiry of its lease
-/// while PostgreSQL still accepts writes (invariant S2 in docs/invariants.md). Also, .NET timers stop while the machine
-/// is suspended, whereas the timers of this class keep counting. Callbacks run sequentially, so they must be short.
+/// while PostgreSQL still accepts writes (invariant S2 in docs/develop/invariants.md). Also, .NET timers stop while the
+/// machine is suspended, whereas the timers of this class keep counting. Callbacks run sequentially, so they must be
+/// short.
 /// </remarks>
 internal sealed class AlarmThread : TimeProvider, IDisposable
 {

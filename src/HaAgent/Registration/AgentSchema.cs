@@ -11,7 +11,7 @@ namespace HaAgent.Registration;
 /// <summary>Composes the agent's local configuration from the sections of its features.</summary>
 internal static class AgentSchema
 {
-    /// <summary>The sections are in the order of docs/settings.md.</summary>
+    /// <summary>The sections are in the order of docs/reference/settings.md.</summary>
     public static readonly SettingSchema Local = SettingSchema.Compose(
         SettingScope.Local,
         [

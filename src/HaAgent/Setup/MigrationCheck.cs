@@ -12,7 +12,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Setup;
 
-/// <summary>Finds the differences in docs/compatibility.md that affect this configuration and this cluster.</summary>
+/// <summary>
+/// Finds the differences in docs/start/compatibility.md that affect this configuration and this cluster.
+/// </summary>
 /// <param name="members">The members in the DCS; empty if they are unknown.</param>
 internal sealed class MigrationCheck(
     LocalConfiguration local,
@@ -67,7 +69,7 @@ internal sealed class MigrationCheck(
             ),
             (
                 HasPgCtlWrapper(),
-                "postgresql.bin_name.pg_ctl: unlike in Patroni, it also runs for a stop, and has a time limit. See docs/scripts.md."
+                "postgresql.bin_name.pg_ctl: unlike in Patroni, it also runs for a stop, and has a time limit. See docs/configure/scripts.md."
             ),
             (
                 HasRecoveryTargetWithoutAction(),

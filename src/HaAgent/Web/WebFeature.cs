@@ -9,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Web;
 
-/// <summary>The web page; see docs/web.md.</summary>
+/// <summary>The web page; see docs/operate/web.md.</summary>
 internal sealed class WebFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => [WebSchema.Section];

@@ -55,14 +55,14 @@ public partial class DocumentationTests
     [Fact]
     public void CitedRuleIdsExist()
     {
-        var known = RuleId().Matches(ReadPage("decisions.md")).Select(id => id.Value).ToHashSet();
+        var known = RuleId().Matches(ReadPage("reference/rules.md")).Select(id => id.Value).ToHashSet();
         var unknown =
             from document in Repository.Documents
             from id in RuleId().Matches(File.ReadAllText(document))
             where !known.Contains(id.Value)
             select $"{Repository.Relative(document)}: {id.Value}";
 
-        Findings.AssertNone(unknown, "docs/decisions.md has no rules with these ids.");
+        Findings.AssertNone(unknown, "docs/reference/rules.md has no rules with these ids.");
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public partial class DocumentationTests
     [Fact]
     public void EachInvariantNamesExistingTests()
     {
-        var text = ReadPage("invariants.md");
+        var text = ReadPage("develop/invariants.md");
         var invariants = InvariantRow().Matches(text).Select(row => row.Groups["id"].Value).Distinct();
         var testTable = text[text.IndexOf("| id | tests |", StringComparison.OrdinalIgnoreCase)..];
         var testsById = InvariantRow()
@@ -102,7 +102,7 @@ public partial class DocumentationTests
         Assert.Equal(invariants, testsById.Keys);
         Assert.All(testsById.Values, Assert.NotEmpty);
         var cited = testsById.Values.SelectMany(tests => tests).Select(test => test.Groups["name"].Value);
-        Findings.AssertNone(cited.Except(methods), "docs/invariants.md names tests that do not exist.");
+        Findings.AssertNone(cited.Except(methods), "docs/develop/invariants.md names tests that do not exist.");
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public partial class DocumentationTests
     {
         var sources = SourceFile.All.Where(file => file.IsProduct).ToList();
         var quoted = Symptom()
-            .Matches(ReadPage("troubleshooting.md"))
+            .Matches(ReadPage("operate/troubleshooting.md"))
             .SelectMany(symptom => symptom.Value.Split('`').Where((_, index) => index % 2 == 1))
             .SelectMany(message => message.Split("..."))
             .ToList();
@@ -118,7 +118,7 @@ public partial class DocumentationTests
         Assert.NotEmpty(quoted);
         Findings.AssertNone(
             quoted.Where(text => !sources.Exists(file => file.Text.Contains(text, StringComparison.Ordinal))),
-            "docs/troubleshooting.md quotes messages that no program prints."
+            "docs/operate/troubleshooting.md quotes messages that no program prints."
         );
     }
 

@@ -50,7 +50,7 @@ public class UnsupportedSettingsTests
     )]
     [InlineData(
         "etcd: {host: 'a:2379'}",
-        "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. If Patroni runs with this section, the two agents cannot share the cluster: see docs/migration.md. Otherwise rename it to etcd3."
+        "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. If Patroni runs with this section, the two agents cannot share the cluster: see docs/start/migration.md. Otherwise rename it to etcd3."
     )]
     public void Warns_WhenIgnoringSettingIsSafe(string yaml, string message)
     {

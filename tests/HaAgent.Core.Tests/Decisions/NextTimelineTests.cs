@@ -10,7 +10,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.Tests.Decisions;
 
 /// <summary>
-/// Tests that a promotion uses a timeline ID that no member has used (invariant S7 in docs/invariants.md).
+/// Tests that a promotion uses a timeline ID that no member has used (invariant S7 in docs/develop/invariants.md).
 /// </summary>
 public class NextTimelineTests
 {

@@ -80,7 +80,7 @@ public class ReplicaRuleTests
 
     /// <summary>
     /// The node yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1 in
-    /// docs/invariants.md).
+    /// docs/develop/invariants.md).
     /// </summary>
     [Fact]
     public void YieldsToReplayingPeer_WhenOwnReplayIsPaused()

@@ -12,7 +12,8 @@ using HaAgent.Model.Settings;
 namespace HaAgent.Core.Tests.Decisions;
 
 /// <summary>
-/// Checks on thousands of random views that the decision rules are pure and keep the invariants of docs/invariants.md.
+/// Checks on thousands of random views that the decision rules are pure and keep the invariants of
+/// docs/develop/invariants.md.
 /// </summary>
 public class RuleInvariantTests
 {

@@ -386,7 +386,7 @@ public class DoctorCommandTests
     [Fact]
     public void DocumentsEachCheck()
     {
-        var page = File.ReadAllText(Path.Combine(Checkout.RootDirectory!, "docs/doctor.md"));
+        var page = File.ReadAllText(Path.Combine(Checkout.RootDirectory!, "docs/operate/doctor.md"));
 
         Assert.All(DoctorChecks.Names, name => Assert.Contains($"\n| `{name}` |", page, Ordinal));
     }

@@ -8,7 +8,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Deployment;
 
-/// <summary>Runs a cluster on Consul with the ACL policy and the service registration of docs/consul.md.</summary>
+/// <summary>
+/// Runs a cluster on Consul with the ACL policy and the service registration of docs/configure/consul.md.
+/// </summary>
 public class ConsulDeploymentTests : ClusterTestBase
 {
     private ConsulServer Agent => Cluster.Consul.Members[0];
@@ -62,7 +64,7 @@ public class ConsulDeploymentTests : ClusterTestBase
 
     private static string ReadDocumentedPolicy()
     {
-        var page = File.ReadAllText(Path.Join(Checkout.RootDirectory, "docs/consul.md"));
+        var page = File.ReadAllText(Path.Join(Checkout.RootDirectory, "docs/configure/consul.md"));
         return page.Split("```hcl\n").Select(block => block.Split("```")[0]).Skip(1).Single(IsPolicy);
 
         static bool IsPolicy(string block) => block.Contains("key_prefix", StringComparison.Ordinal);

@@ -3,10 +3,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>The commands on a page in <c>docs/deployments</c>.</summary>
+/// <summary>The commands on a page in <c>docs/deploy</c>.</summary>
 internal sealed partial class DeploymentPage(string name)
 {
-    private readonly string _text = File.ReadAllText(Path.Join(Checkout.RootDirectory, $"docs/deployments/{name}.md"));
+    private readonly string _text = File.ReadAllText(Path.Join(Checkout.RootDirectory, $"docs/deploy/{name}.md"));
 
     public bool HasSection(string heading) => _text.Contains($"\n## {heading}\n", StringComparison.Ordinal);
 

@@ -1,6 +1,6 @@
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>Runs docs/deployments/haproxy-keepalived.md.</summary>
+/// <summary>Runs docs/deploy/haproxy-keepalived.md.</summary>
 public class HaProxyKeepalivedExampleTests() : DeploymentTestBase("haproxy-keepalived")
 {
     [Fact]

@@ -1,6 +1,6 @@
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>Runs docs/deployments/pgbouncer-pgbackrest.md.</summary>
+/// <summary>Runs docs/deploy/pgbouncer-pgbackrest.md.</summary>
 public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-pgbackrest")
 {
     [Fact]

@@ -2,7 +2,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>Runs docs/deployments/synchronous.md.</summary>
+/// <summary>Runs docs/deploy/synchronous.md.</summary>
 public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
 {
     [Fact]

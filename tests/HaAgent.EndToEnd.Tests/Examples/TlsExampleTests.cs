@@ -3,7 +3,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>Runs docs/deployments/tls.md.</summary>
+/// <summary>Runs docs/deploy/tls.md.</summary>
 public class TlsExampleTests() : DeploymentTestBase("tls")
 {
     [Fact]

@@ -17,7 +17,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo }
             exp_annotations:
               summary: 'Cluster demo has no running primary.'
-              runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+              runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
   - name: HaAgentNoPrimary does not fire
     interval: 1m
     input_series:
@@ -39,7 +39,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo }
             exp_annotations:
               summary: 'No agent of cluster demo responds.'
-              runbook_url: docs/troubleshooting.md#the-agent-does-not-start
+              runbook_url: docs/operate/troubleshooting.md#the-agent-does-not-start
   - name: HaAgentClusterUnreachable does not fire
     interval: 1m
     input_series:
@@ -63,7 +63,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo }
             exp_annotations:
               summary: 'Cluster demo has more than one running primary.'
-              runbook_url: docs/troubleshooting.md#two-servers-are-primary
+              runbook_url: docs/operate/troubleshooting.md#two-servers-are-primary
   - name: HaAgentMultiplePrimaries does not fire
     interval: 1m
     input_series:
@@ -86,7 +86,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a }
             exp_annotations:
               summary: 'Commits on demo/a wait, because no synchronous standby is available.'
-              runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+              runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
   - name: HaAgentCommitsBlocked does not fire
     interval: 1m
     input_series:
@@ -106,7 +106,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a, fault: disk_full }
             exp_annotations:
               summary: 'PostgreSQL on demo/a cannot take writes (disk_full).'
-              runbook_url: docs/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
+              runbook_url: docs/operate/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
   - name: HaAgentWriteFault does not fire
     interval: 1m
     input_series:
@@ -127,7 +127,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a }
             exp_annotations:
               summary: 'demo/a has not reached the DCS for longer than ttl.'
-              runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+              runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
   - name: HaAgentDcsUnavailable does not fire
     interval: 1m
     input_series:
@@ -148,7 +148,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a }
             exp_annotations:
               summary: 'PgBouncer on demo/a does not respond.'
-              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+              runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
   - name: HaAgentPoolerDown does not fire
     interval: 1m
     input_series:
@@ -169,7 +169,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a }
             exp_annotations:
               summary: 'PgBouncer on demo/a does not point to the leader.'
-              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+              runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
   - name: HaAgentPoolerNotFollowing does not fire
     interval: 1m
     input_series:
@@ -191,7 +191,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo }
             exp_annotations:
               summary: 'No member of cluster demo has the floating IP address.'
-              runbook_url: docs/troubleshooting.md#clients-cannot-connect
+              runbook_url: docs/operate/troubleshooting.md#clients-cannot-connect
   - name: HaAgentFloatingIpMissing does not fire
     interval: 1m
     input_series:
@@ -214,7 +214,7 @@ tests:
           - exp_labels: { severity: warning, job: haagent, instance: 'a:8008' }
             exp_annotations:
               summary: 'The agent at a:8008 does not respond.'
-              runbook_url: docs/troubleshooting.md#the-agent-does-not-start
+              runbook_url: docs/operate/troubleshooting.md#the-agent-does-not-start
   - name: HaAgentDown does not fire
     interval: 1m
     input_series:
@@ -235,7 +235,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'PostgreSQL on demo/a is not running.'
-              runbook_url: docs/troubleshooting.md#a-member-does-not-join
+              runbook_url: docs/operate/troubleshooting.md#a-member-does-not-join
   - name: HaAgentPostgresDown does not fire
     interval: 1m
     input_series:
@@ -257,7 +257,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo }
             exp_annotations:
               summary: 'Cluster demo has no running replica that may become leader.'
-              runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+              runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
   - name: HaAgentNoFailoverCandidate does not fire
     interval: 1m
     input_series:
@@ -279,7 +279,7 @@ tests:
           - exp_labels: { severity: info, scope: demo }
             exp_annotations:
               summary: 'Cluster demo has promoted a server in the last five minutes.'
-              runbook_url: docs/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
+              runbook_url: docs/operate/troubleshooting.md#the-primary-was-stopped-or-the-leader-changed-unexpectedly
   - name: HaAgentLeaderChanged does not fire
     interval: 1m
     input_series:
@@ -300,7 +300,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The replica demo/a is not streaming.'
-              runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+              runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
   - name: HaAgentReplicaNotStreaming does not fire
     interval: 1m
     input_series:
@@ -321,7 +321,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The replica demo/a is more than a minute behind.'
-              runbook_url: docs/troubleshooting.md#a-replica-lags
+              runbook_url: docs/operate/troubleshooting.md#a-replica-lags
   - name: HaAgentReplicationLag does not fire
     interval: 1m
     input_series:
@@ -341,7 +341,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'PostgreSQL on demo/a is starting but makes no progress.'
-              runbook_url: docs/troubleshooting.md#a-replica-does-not-replicate
+              runbook_url: docs/operate/troubleshooting.md#a-replica-does-not-replicate
   - name: HaAgentStartupStalled does not fire
     interval: 1m
     input_series:
@@ -361,7 +361,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a, slot: cdc }
             exp_annotations:
               summary: 'The slot cdc on demo/a retains more than 10 GiB of WAL.'
-              runbook_url: docs/troubleshooting.md#a-replication-slot-fills-the-disk
+              runbook_url: docs/operate/troubleshooting.md#a-replication-slot-fills-the-disk
   - name: HaAgentSlotRetainsWal does not fire
     interval: 1m
     input_series:
@@ -381,7 +381,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, slot: cdc }
             exp_annotations:
               summary: 'The logical slot cdc of cluster demo was lost.'
-              runbook_url: docs/troubleshooting.md#a-logical-slot-was-lost
+              runbook_url: docs/operate/troubleshooting.md#a-logical-slot-was-lost
   - name: HaAgentLogicalSlotLost does not fire
     interval: 1m
     input_series:
@@ -401,7 +401,7 @@ tests:
           - exp_labels: { severity: critical, scope: demo, name: a }
             exp_annotations:
               summary: 'demo/a has WAL that the archive lacks.'
-              runbook_url: docs/troubleshooting.md#a-former-primary-has-unarchived-wal
+              runbook_url: docs/operate/troubleshooting.md#a-former-primary-has-unarchived-wal
   - name: HaAgentUnarchivedWal does not fire
     interval: 1m
     input_series:
@@ -421,7 +421,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'demo/a needs an operator. "haagentctl list" shows the problem.'
-              runbook_url: docs/troubleshooting.md#troubleshooting
+              runbook_url: docs/operate/troubleshooting.md#troubleshooting
   - name: HaAgentProblem does not fire
     interval: 1m
     input_series:
@@ -441,7 +441,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo }
             exp_annotations:
               summary: 'Automatic failover of cluster demo has been paused for an hour.'
-              runbook_url: docs/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
+              runbook_url: docs/operate/troubleshooting.md#the-cluster-has-no-leader-or-accepts-no-writes
   - name: HaAgentPaused does not fire
     interval: 1m
     input_series:
@@ -461,7 +461,7 @@ tests:
           - exp_labels: { severity: info, scope: demo, name: a }
             exp_annotations:
               summary: 'A changed parameter on demo/a requires a restart.'
-              runbook_url: docs/troubleshooting.md#a-setting-has-no-effect
+              runbook_url: docs/operate/troubleshooting.md#a-setting-has-no-effect
   - name: HaAgentPendingRestart does not fire
     interval: 1m
     input_series:
@@ -481,7 +481,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo }
             exp_annotations:
               summary: 'The dynamic configuration of cluster demo has an invalid setting.'
-              runbook_url: docs/troubleshooting.md#a-setting-has-no-effect
+              runbook_url: docs/operate/troubleshooting.md#a-setting-has-no-effect
   - name: HaAgentInvalidSetting does not fire
     interval: 1m
     input_series:
@@ -501,7 +501,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo }
             exp_annotations:
               summary: 'A DCS key of cluster demo is unreadable.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentUnreadableRecord does not fire
     interval: 1m
     input_series:
@@ -521,7 +521,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The lease guard of demo/a is missing or has fired.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentGuardMissing does not fire
     interval: 1m
     input_series:
@@ -541,7 +541,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The required watchdog of demo/a is not usable.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentWatchdogUnusable does not fire
     interval: 1m
     input_series:
@@ -561,7 +561,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a, cause: dcs }
             exp_annotations:
               summary: 'Repeated delays (dcs) put the lease of demo/a at risk.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentTimingMarginSmall does not fire
     interval: 1m
     input_series:
@@ -581,7 +581,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The configured failover profile is not in force on demo/a.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentFailoverProfileBlocked does not fire
     interval: 1m
     input_series:
@@ -601,7 +601,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The agent of demo/a has hit a bug. Log event 1030 has the stack trace.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentInternalError does not fire
     interval: 1m
     input_series:
@@ -621,7 +621,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The agent of demo/a is losing log records.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentLogRecordsLost does not fire
     interval: 1m
     input_series:
@@ -641,7 +641,7 @@ tests:
           - exp_labels: { severity: warning, scope: demo, name: a }
             exp_annotations:
               summary: 'The REST API certificate of demo/a expires within 14 days.'
-              runbook_url: docs/troubleshooting.md#an-agent-is-slow-or-unprotected
+              runbook_url: docs/operate/troubleshooting.md#an-agent-is-slow-or-unprotected
   - name: HaAgentCertificateExpiring does not fire
     interval: 1m
     input_series:

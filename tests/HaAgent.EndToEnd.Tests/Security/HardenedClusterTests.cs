@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.Security;
 
 /// <summary>
 /// Runs a cluster with <c>haagent-hardened.yml</c> from the packaged examples, and sets up etcd with the commands in
-/// docs/security.md.
+/// docs/configure/security.md.
 /// </summary>
 public class HardenedClusterTests : ClusterTestBase
 {
@@ -120,7 +120,7 @@ public class HardenedClusterTests : ClusterTestBase
     }
 
     private static string ReadDocumentedEtcdCommands() =>
-        File.ReadAllText(Checkout.GetPath("docs/security.md"))
+        File.ReadAllText(Checkout.GetPath("docs/configure/security.md"))
             .Split("```")
             .Single(block => block.StartsWith("sh\netcdctl", StringComparison.Ordinal))["sh\n".Length..];
 

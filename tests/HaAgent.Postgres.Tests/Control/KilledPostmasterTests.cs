@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Tests.Control;
 
 /// <summary>
 /// The backends of a killed postmaster must not outlive it, because they could still acknowledge commits (S1 in
-/// docs/invariants.md).
+/// docs/develop/invariants.md).
 /// </summary>
 public class KilledPostmasterTests
 {

@@ -5,7 +5,7 @@ namespace HaAgent.Postgres.Tests.Sql;
 
 /// <summary>
 /// A restarted standby accepts queries long before it has replayed its local WAL. Until then, the agent must not treat
-/// the reported LSN as the end of the standby's WAL (S4 in docs/invariants.md).
+/// the reported LSN as the end of the standby's WAL (S4 in docs/develop/invariants.md).
 /// </summary>
 public class LocalWalReplayTests
 {

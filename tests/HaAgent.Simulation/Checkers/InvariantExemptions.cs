@@ -5,7 +5,9 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Tracks the periods in which an invariant is not guaranteed. docs/safety.md lists these cases.</summary>
+/// <summary>
+/// Tracks the periods in which an invariant is not guaranteed. docs/safety/guarantees.md lists these cases.
+/// </summary>
 internal sealed class InvariantExemptions(SimCluster cluster)
 {
     private TimeSpan _twoWritersAllowedUntil = TimeSpan.MinValue;

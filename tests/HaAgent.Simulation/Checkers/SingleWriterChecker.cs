@@ -9,9 +9,9 @@ namespace HaAgent.Simulation.Checkers;
 /// <remarks>
 /// The check runs before each round of client writes, when a server becomes writable, and when the lock changes owner.
 /// <para>
-/// docs/safety.md lists the exemptions: a pause, until the node has had time to notice its end; a frozen host, until
-/// its agent or lease guard runs again; a node whose agent and guard are both dead or frozen; a lease that etcd revoked
-/// early; and the cases in <see cref="UndetectableRollbacks"/>.
+/// docs/safety/guarantees.md lists the exemptions: a pause, until the node has had time to notice its end; a frozen
+/// host, until its agent or lease guard runs again; a node whose agent and guard are both dead or frozen; a lease that
+/// etcd revoked early; and the cases in <see cref="UndetectableRollbacks"/>.
 /// </para>
 /// </remarks>
 internal sealed class SingleWriterChecker

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Simulation.Scenarios;
 
-/// <summary>A scripted failure scenario. docs/simulation.md describes the language.</summary>
+/// <summary>A scripted failure scenario. docs/develop/simulation.md describes the language.</summary>
 /// <param name="Title">The first comment line.</param>
 /// <param name="Steps">
 /// The lines that start with <c>given</c>, <c>let</c>, <c>when</c> or <c>then</c>, with their line numbers.

@@ -10,7 +10,9 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Scenarios;
 
-/// <summary>Runs a scenario against a simulated cluster. docs/simulation.md describes the scenario language.</summary>
+/// <summary>
+/// Runs a scenario against a simulated cluster. docs/develop/simulation.md describes the scenario language.
+/// </summary>
 internal sealed partial class ScenarioRunner
 {
     /// <summary>The time allowed for the bootstrap and the first base backups.</summary>

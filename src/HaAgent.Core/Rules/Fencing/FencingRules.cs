@@ -15,7 +15,7 @@ namespace HaAgent.Core.Rules.Fencing;
 /// a DCS outage.
 /// </summary>
 /// <remarks>
-/// They enforce invariants S1 (one primary) and S2 (no writes after the deadline) of docs/invariants.md.
+/// They enforce invariants S1 (one primary) and S2 (no writes after the deadline) of docs/develop/invariants.md.
 /// </remarks>
 internal static class FencingRules
 {

@@ -10,7 +10,7 @@ namespace HaAgent.Core.Rules.Promotion;
 
 /// <summary>
 /// Chooses the timeline ID for a promotion: one that no server of this cluster has used (invariant S7 of
-/// docs/invariants.md).
+/// docs/develop/invariants.md).
 /// </summary>
 /// <remarks>
 /// docs/adr/0015-timeline-numbers-are-used-once.md explains why PostgreSQL's own choice of the ID is not safe.

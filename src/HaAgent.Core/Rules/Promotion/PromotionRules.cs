@@ -215,7 +215,7 @@ internal static class PromotionRules
     }
 
     /// <summary>Returns whether this node is allowed to promote its server.</summary>
-    /// <remarks>Only the holder of the leader lock may promote (invariant S3 of docs/invariants.md).</remarks>
+    /// <remarks>Only the holder of the leader lock may promote (invariant S3 of docs/develop/invariants.md).</remarks>
     private static bool MayPromote(NodeView view)
     {
         if (!view.HoldsLock())

@@ -16,7 +16,8 @@ namespace HaAgent.Core.Rules.Repair;
 /// </summary>
 /// <remarks>
 /// The server is stopped and its data is removed only if the DCS shows another member as the running primary. The job
-/// that removes the data first connects to that member to confirm its role (invariant S5 of docs/invariants.md).
+/// that removes the data first connects to that member to confirm its role (invariant S5 of
+/// docs/develop/invariants.md).
 /// </remarks>
 internal static class ReinitializationRules
 {

@@ -16,7 +16,7 @@ namespace HaAgent.Core.Rules.Repair;
 /// by removing its data directory.
 /// </summary>
 /// <remarks>
-/// Data is changed only while another member is the running primary (invariant S5 of docs/invariants.md).
+/// Data is changed only while another member is the running primary (invariant S5 of docs/develop/invariants.md).
 /// </remarks>
 internal static class RepairRules
 {

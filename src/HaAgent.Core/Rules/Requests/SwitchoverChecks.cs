@@ -222,7 +222,8 @@ internal static class SwitchoverChecks
 
     /// <summary>
     /// Rejects a switchover that would lose logical slots, unless the request allows the loss. The leader repeats the
-    /// check later (rule P71 in docs/decisions.md), but by then the reason can no longer be returned to the operator.
+    /// check later (rule P71 in docs/reference/rules.md), but by then the reason can no longer be returned to the
+    /// operator.
     /// </summary>
     private static AdmissionResult EvaluateSlots(
         NodeView view,

@@ -114,8 +114,8 @@ internal static class RunningJobRules
     /// <summary>Returns whether the job is allowed to change the data directory.</summary>
     /// <remarks>
     /// Another member must be the running primary, and the cluster must have the same system identifier as the local
-    /// data (invariant S5 of docs/invariants.md). Data that might be newer than the leader's is removed only at an
-    /// operator's request.
+    /// data (invariant S5 of docs/develop/invariants.md). Data that might be newer than the leader's is removed only at
+    /// an operator's request.
     /// </remarks>
     private static bool MayChangeDataDirectory(NodeView view, JobView job)
     {

@@ -95,7 +95,7 @@ public enum PeerFailure
 
     /// <summary>
     /// The request timed out or failed in another way, for example with a connection reset or an invalid response. The
-    /// member's state is unknown (invariant S6 in docs/invariants.md).
+    /// member's state is unknown (invariant S6 in docs/develop/invariants.md).
     /// </summary>
     TimedOut,
 

@@ -16,7 +16,7 @@ internal static class DivergenceDetector
     /// </param>
     /// <remarks>
     /// After such a collision, pg_rewind would find nothing to do, so the replica must be reinitialized. HaAgent never
-    /// reuses an ID (S7 in docs/invariants.md), but another tool or a manual promotion can.
+    /// reuses an ID (S7 in docs/develop/invariants.md), but another tool or a manual promotion can.
     /// </remarks>
     public static bool HasTimelineCollision(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
         !facts.LeaderInRecovery

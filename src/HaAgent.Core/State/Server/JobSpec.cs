@@ -321,7 +321,7 @@ public sealed record WalRecipient(PeerAddress Address, string PublicKey, Lsn Pos
 
 /// <summary>
 /// The destructive steps for which a job needs permission. The HA loop grants or denies each permission based on the
-/// current state of the cluster (S5 and S6 in docs/invariants.md).
+/// current state of the cluster (S5 and S6 in docs/develop/invariants.md).
 /// </summary>
 public enum PermissionKind
 {

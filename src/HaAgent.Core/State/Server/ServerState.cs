@@ -358,7 +358,9 @@ public sealed record ServerState
 /// <summary>The role of the local server for safety decisions.</summary>
 public enum LocalRole
 {
-    /// <summary>The role is unknown, so the server counts as possibly writable (S6 in docs/invariants.md).</summary>
+    /// <summary>
+    /// The role is unknown, so the server counts as possibly writable (S6 in docs/develop/invariants.md).
+    /// </summary>
     Unknown,
     Replica,
     Primary,

@@ -5,7 +5,7 @@ using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 
-/// <summary>The checks of <c>haagentctl doctor</c>. Each is a pure function. See docs/doctor.md.</summary>
+/// <summary>The checks of <c>haagentctl doctor</c>. Each is a pure function. See docs/operate/doctor.md.</summary>
 internal static class DoctorChecks
 {
     /// <summary>Likely causes come before their symptoms, because findings of one status keep this order.</summary>

@@ -3,7 +3,7 @@ using HaAgent.Model.Doctor;
 
 namespace HaAgent.Ctl.Doctor.Checks;
 
-/// <summary>Checks the poolers that each member would pause in a switchover. See docs/pgbouncer.md.</summary>
+/// <summary>Checks the poolers that each member would pause in a switchover. See docs/configure/pgbouncer.md.</summary>
 internal static class PoolerChecks
 {
     public static IEnumerable<Finding> CheckPoolers(ClusterEvidence evidence) =>

@@ -11,7 +11,7 @@ namespace HaAgent.Dcs.Consul.Options;
 
 /// <summary>
 /// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in Consul. See
-/// docs/consul.md.
+/// docs/configure/consul.md.
 /// </summary>
 /// <remarks>
 /// A reload applies <see cref="Token"/>, <see cref="Tls"/>, <see cref="Consistency"/> and <see cref="Service"/>. The
@@ -125,8 +125,8 @@ internal static partial class ConsulSchema
     public const int DefaultPort = 8500;
 
     /// <summary>
-    /// See <see href="docs/consul.md">Consul</see>. Configure either this section or
-    /// <see href="docs/settings.md#etcd3"><c>etcd3</c></see>. If both are present, <c>consul</c> is used.
+    /// See <see href="docs/configure/consul.md">Consul</see>. Configure either this section or
+    /// <see href="docs/reference/settings.md#etcd3"><c>etcd3</c></see>. If both are present, <c>consul</c> is used.
     /// </summary>
     public static readonly SettingSection Section = new("consul") { Traits = DcsSchema.Traits, FindWarnings = Warn };
 
@@ -162,7 +162,7 @@ internal static partial class ConsulSchema
     /// </summary>
     public static readonly Setting<bool> Verify = Section.Add("verify", Flag, true);
 
-    /// <summary>The <see href="docs/consul.md#acl-policy">ACL token</see>.</summary>
+    /// <summary>The <see href="docs/configure/consul.md#acl-policy">ACL token</see>.</summary>
     /// <value>the Consul agent's default token</value>
     public static readonly Setting<string?> Token = Section
         .Optional(

@@ -10,7 +10,8 @@ using static HaAgent.Model.Settings.SettingTypes;
 namespace HaAgent.Dcs.Etcd.Options;
 
 /// <summary>
-/// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in etcd. See docs/etcd.md.
+/// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in etcd. See
+/// docs/configure/etcd.md.
 /// </summary>
 public sealed class EtcdOptions
 {
@@ -159,8 +160,8 @@ internal static class EtcdSchema
     /// <summary>
     /// The section must have an address. If it has several, the first of <c>proxy</c>, <c>url</c>, <c>hosts</c>,
     /// <c>host</c> and <c>srv</c> applies. A section named
-    /// <see href="docs/etcd.md#the-etcd-section-and-the-v2-api"><c>etcd</c></see> has the same keys, and its variables
-    /// begin with <c>PATRONI_ETCD_</c>.
+    /// <see href="docs/configure/etcd.md#the-etcd-section-and-the-v2-api"><c>etcd</c></see> has the same keys, and its
+    /// variables begin with <c>PATRONI_ETCD_</c>.
     /// </summary>
     public static readonly SettingSection Section = new("etcd3") { Traits = DcsSchema.Traits, FindWarnings = Warn };
 
@@ -187,7 +188,8 @@ internal static class EtcdSchema
     public static readonly Setting<bool> UseProxies = Section.Add("use_proxies", Flag, false, AtStartup);
 
     /// <summary>
-    /// The domain whose <see href="docs/etcd.md#discover-etcd-through-dns">SRV records</see> list the etcd members.
+    /// The domain whose <see href="docs/configure/etcd.md#discover-etcd-through-dns">SRV records</see> list the etcd
+    /// members.
     /// </summary>
     /// <value>one address is required</value>
     public static readonly Setting<string?> Srv = Section
@@ -212,8 +214,8 @@ internal static class EtcdSchema
     public static readonly Setting<string?> Username = Section.Optional("username", Text);
 
     /// <summary>
-    /// The password of that user. It can be <see href="docs/etcd.md#change-the-etcd-user-or-password">changed without
-    /// an outage</see>.
+    /// The password of that user. It can be <see href="docs/configure/etcd.md#change-the-etcd-user-or-password">changed
+    /// without an outage</see>.
     /// </summary>
     public static readonly Setting<string?> Password = Section.Optional("password", Secret).WithPrerequisite(Username);
 

@@ -5,7 +5,9 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>Converts the outcome of an operator request to an HTTP response.</summary>
-/// <remarks>The status codes are the ones that Patroni returns in the same situations; see docs/rest-api.md.</remarks>
+/// <remarks>
+/// The status codes are the ones that Patroni returns in the same situations; see docs/reference/rest-api.md.
+/// </remarks>
 internal static class OutcomeReply
 {
     public static HttpReply Create(RequestOutcome outcome, string text) => HttpReply.Text(GetStatusCode(outcome), text);

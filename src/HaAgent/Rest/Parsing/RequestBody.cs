@@ -4,7 +4,9 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.Parsing;
 
-/// <summary>Reads the JSON object in the body of a request. See "Invalid request bodies" in docs/rest-api.md.</summary>
+/// <summary>
+/// Reads the JSON object in the body of a request. See "Invalid request bodies" in docs/reference/rest-api.md.
+/// </summary>
 internal static class RequestBody
 {
     /// <summary>

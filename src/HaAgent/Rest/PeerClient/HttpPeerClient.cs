@@ -15,8 +15,8 @@ namespace HaAgent.Rest.PeerClient;
 
 /// <summary>Queries the REST APIs of the other members in parallel.</summary>
 /// <remarks>
-/// A missing response proves nothing about a member (invariant S6 in docs/invariants.md). Only a refused connection
-/// proves that no agent is listening. A TLS failure proves that the member is alive.
+/// A missing response proves nothing about a member (invariant S6 in docs/develop/invariants.md). Only a refused
+/// connection proves that no agent is listening. A TLS failure proves that the member is alive.
 /// <para>
 /// The HA loop calls this class on the event loop thread. To keep I/O and parsing off that thread, it uses
 /// <c>ConfigureAwait(false)</c>.

@@ -13,7 +13,7 @@ namespace HaAgent.Rest.Status;
 /// </summary>
 /// <remarks>
 /// Load balancers route writes by these results, so two nodes must never return 200 for <c>/primary</c> at the same
-/// time (invariant S1 in docs/invariants.md).
+/// time (invariant S1 in docs/develop/invariants.md).
 /// </remarks>
 internal static class HealthRules
 {

@@ -153,7 +153,7 @@ internal static class StatusDocument
 
     /// <summary>
     /// Returns null if the WAL position is unknown or the HA loop withholds it. Other members would take 0 for a real
-    /// LSN (invariant S6 in docs/invariants.md).
+    /// LSN (invariant S6 in docs/develop/invariants.md).
     /// </summary>
     private static JsonObject? BuildPosition(ReportedNodeState node)
     {

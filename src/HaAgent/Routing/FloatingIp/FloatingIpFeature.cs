@@ -10,7 +10,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Routing.FloatingIp;
 
-/// <summary>The floating IP addresses of the primary; see docs/floating-ip.md.</summary>
+/// <summary>The floating IP addresses of the primary; see docs/configure/floating-ip.md.</summary>
 internal sealed class FloatingIpFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => [FloatingIpSchema.Section];

@@ -59,8 +59,8 @@ internal static class FloatingIpSchema
     };
 
     /// <summary>
-    /// The <see href="docs/floating-ip.md">floating IP addresses</see> that the primary holds. One address needs no
-    /// list.
+    /// The <see href="docs/configure/floating-ip.md">floating IP addresses</see> that the primary holds. One address
+    /// needs no list.
     /// </summary>
     /// <value>required in its section</value>
     public static readonly Setting<IPAddress[]> Addresses = Section.Required(

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Routing.HaProxy;
 
-/// <summary>The push to HAProxy and the agent check; see docs/haproxy.md.</summary>
+/// <summary>The push to HAProxy and the agent check; see docs/configure/haproxy.md.</summary>
 internal sealed class HaProxyFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => [HaProxySchema.Section];

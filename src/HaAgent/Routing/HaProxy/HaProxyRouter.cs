@@ -7,7 +7,9 @@ using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.HaProxy;
 
-/// <summary>Runs the push and the agent check that <c>haagent.haproxy</c> enables; see docs/haproxy.md.</summary>
+/// <summary>
+/// Runs the push and the agent check that <c>haagent.haproxy</c> enables; see docs/configure/haproxy.md.
+/// </summary>
 /// <param name="report">Receives the features that are in use, on any thread.</param>
 internal sealed class HaProxyRouter(
     NodeIdentity identity,

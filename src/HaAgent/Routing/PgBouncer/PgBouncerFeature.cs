@@ -11,7 +11,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Routing.PgBouncer;
 
-/// <summary>Pausing, repointing and resuming PgBouncer; see docs/pgbouncer.md.</summary>
+/// <summary>Pausing, repointing and resuming PgBouncer; see docs/configure/pgbouncer.md.</summary>
 internal sealed class PgBouncerFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => PgBouncerSchema.Sections;

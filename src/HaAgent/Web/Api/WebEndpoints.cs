@@ -9,7 +9,9 @@ using Microsoft.AspNetCore.Http.HttpResults;
 
 namespace HaAgent.Web.Api;
 
-/// <summary>The routes of the web page. <c>Assets/openapi.json</c> is generated from them; see docs/web.md.</summary>
+/// <summary>
+/// The routes of the web page. <c>Assets/openapi.json</c> is generated from them; see docs/operate/web.md.
+/// </summary>
 internal sealed class WebEndpoints(
     ClusterMonitor monitor,
     ClusterDirectory clusters,

@@ -50,7 +50,7 @@ internal static class WebSchema
     };
 
     /// <summary>
-    /// Serves the <see href="docs/web.md">web page</see> on this address, with the TLS and access rules of
+    /// Serves the <see href="docs/operate/web.md">web page</see> on this address, with the TLS and access rules of
     /// <c>restapi</c>.
     /// </summary>
     public static readonly Setting<(string Host, int Port)?> Listen = Section.Optional(
@@ -63,7 +63,8 @@ internal static class WebSchema
     );
 
     /// <summary>
-    /// Further <see href="docs/web.md#security">host names</see> of the web page, such as that of a reverse proxy.
+    /// Further <see href="docs/operate/web.md#security">host names</see> of the web page, such as that of a reverse
+    /// proxy.
     /// </summary>
     public static readonly Setting<IReadOnlyList<string>?> AllowedHosts = Section.Optional(
         "allowed_hosts",

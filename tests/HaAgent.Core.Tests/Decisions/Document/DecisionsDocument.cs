@@ -6,7 +6,7 @@ using HaAgent.Diagnostics.Explanations;
 
 namespace HaAgent.Core.Tests.Decisions.Document;
 
-/// <summary>Generates docs/decisions.md from the descriptions of the rules.</summary>
+/// <summary>Generates docs/reference/rules.md from the descriptions of the rules.</summary>
 internal static class DecisionsDocument
 {
     private const string Introduction = """

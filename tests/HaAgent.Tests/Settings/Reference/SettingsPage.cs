@@ -5,10 +5,12 @@ using HaAgent.Registration;
 
 namespace HaAgent.Tests.Settings.Reference;
 
-/// <summary>Generates the tables of docs/settings.md. The text outside of the markers is written by hand.</summary>
+/// <summary>
+/// Generates the tables of docs/reference/settings.md. The text outside of the markers is written by hand.
+/// </summary>
 internal static partial class SettingsPage
 {
-    public const string Location = "docs/settings.md";
+    public const string Location = "docs/reference/settings.md";
 
     /// <summary>
     /// Every supported section. Of the copies of a section, only the first is listed, unless the copy is a part of

@@ -35,7 +35,7 @@ export function emptyHistory(hasHistory, iconName, text) {
   return emptyState(iconName, hasHistory ? text : "Loading…");
 }
 
-/** The ID of a rule in docs/decisions.md. */
+/** The ID of a rule in docs/reference/rules.md. */
 export function ruleTag(id, description) {
   return html`<span class="tag" title=${description ?? `Rule ${id}`}>${id}</span>`;
 }
