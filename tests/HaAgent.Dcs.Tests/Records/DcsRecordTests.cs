@@ -290,7 +290,7 @@ public sealed class DcsRecordTests
     [InlineData("""{"haagent":"short-ttl"}""")]
     [InlineData("""{"haagent":["short-ttl"]}""")]
     [InlineData("garbage")]
-    public void AssumesNoShortTtlSupport_WithoutHaAgentFields(string value) // Invariant S6 in docs/develop/invariants.md.
+    public void AssumesNoShortTtlSupport_WithoutHaAgentFields(string value)
     {
         var member = ParseMember(value);
         Assert.Equal((false, null), (member.RunsHaAgent, member.ShortTtl));

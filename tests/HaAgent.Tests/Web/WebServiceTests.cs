@@ -1,4 +1,3 @@
-using HaAgent.Web.Hosting;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -8,6 +7,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using HaAgent.Web;
+using HaAgent.Web.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Web;
