@@ -181,7 +181,10 @@ public sealed class StartupDryRunTests : IDisposable
         );
 
         var warnings = string.Join('\n', result.Warnings);
-        Assert.Empty(result.Problems);
+        // The only error is that no pooler listens on that port.
+        Assert.All(result.Problems, problem =>
+            Assert.StartsWith("haagent.pgbouncer.address: ", problem, StringComparison.Ordinal)
+        );
         Assert.Contains("192.0.2.7 is in no subnet of the interface lo", warnings, StringComparison.Ordinal);
         Assert.Equal(needsPostgres, warnings.Contains("will not listen on 192.0.2.7", StringComparison.Ordinal));
     }
