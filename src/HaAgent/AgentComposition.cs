@@ -84,7 +84,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly ShutdownSignal _shutdown = new();
     private readonly InPlaceRestart _inPlaceRestart;
 
-    // RunAsync sets these before a reload can occur.
+    // ResolveServices sets these before a reload can occur.
     private RestService _rest = null!;
     private List<FeatureService> _features = [];
 
@@ -199,12 +199,17 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
+    /// <summary>Finds the services that a reload updates. Call it before <see cref="Reload"/> can be called.</summary>
+    public void ResolveServices(IServiceProvider services)
+    {
+        _rest = services.GetRequiredService<RestService>();
+        _features = [.. services.GetServices<IHostedService>().OfType<FeatureService>()];
+    }
+
     /// <summary>Runs the startup checks and then the HA loop.</summary>
     /// <returns>The exit code of the process.</returns>
     public async Task<int> RunAsync(IServiceProvider services)
     {
-        _rest = services.GetRequiredService<RestService>();
-        _features = [.. services.GetServices<IHostedService>().OfType<FeatureService>()];
         using var credentials = CredentialFiles.Shared.Watch(Clock, _logger, _settings.ReloadCredentials);
         try
         {

@@ -42,6 +42,7 @@ internal sealed class AgentProcessService(
         builder.Services.AddSingleton<AgentProcessService>();
         builder.Services.AddHostedService(provider => provider.GetRequiredService<AgentProcessService>());
         using var host = builder.Build();
+        agent.ResolveServices(host.Services);
         var service = host.Services.GetRequiredService<AgentProcessService>();
         var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         try
