@@ -141,8 +141,10 @@ public sealed partial class SecretRedactor
         switch (node)
         {
             case JsonObject map:
+                // In YAML's flow style, the rest of an unquoted password after a comma becomes a key without a value.
+                var pairs = map.Where(pair => pair.Value is not null || !path.Contains("authentication"));
                 return new JsonObject(
-                    map.Select(pair => KeyValuePair.Create(pair.Key, MaskNode(pair.Value, path.Add(pair.Key))))
+                    pairs.Select(pair => KeyValuePair.Create(pair.Key, MaskNode(pair.Value, path.Add(pair.Key))))
                 );
             case JsonArray items:
                 return new JsonArray([.. items.Select(item => MaskNode(item, path))]);

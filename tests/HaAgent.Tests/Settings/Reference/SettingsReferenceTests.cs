@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Yaml;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
@@ -53,6 +54,14 @@ public sealed class SettingsReferenceTests
             var masked = new SecretRedactor().MaskConfiguration(Nest(setting.Path, "a hunter2"));
             Assert.DoesNotContain("hunter2", masked.ToJsonString(), StringComparison.Ordinal);
         });
+    }
+
+    [Fact]
+    public void SupportBundleOmitsTheRestOfAPasswordWithAComma()
+    {
+        var user = Yaml11.Parse("{password: a,hunter2}", "test")!;
+        var masked = new SecretRedactor().MaskConfiguration(Nest("postgresql.authentication.superuser", user));
+        Assert.DoesNotContain("hunter2", masked.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Theory]
