@@ -1,8 +1,7 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Setup.Validation;
@@ -202,31 +201,10 @@ internal static class PostgresqlValidator
     /// </summary>
     private static async Task<string?> GetBinaryVersionAsync(string postgres, CancellationToken cancellationToken)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(VersionTimeout);
-        try
-        {
-            using var process = Process.Start(
-                new ProcessStartInfo(postgres, ["--version"])
-                {
-                    RedirectStandardOutput = true,
-                    RedirectStandardError = true,
-                    UseShellExecute = false,
-                    Environment = { ["LC_ALL"] = "C" },
-                }
-            );
-            var output = process is null ? "" : await process.StandardOutput.ReadToEndAsync(deadline.Token);
-            var fields = output.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            var number = fields.FirstOrDefault(token => char.IsAsciiDigit(token[0]));
-            return number is null ? null : new string([.. number.TakeWhile(char.IsAsciiDigit)]);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return null;
-        }
-        catch (Exception error) when (error is Win32Exception or IOException)
-        {
-            return null;
-        }
+        var runner = new ProcessRunner(TimeProvider.System);
+        var result = await runner.RunAsync(new Command(postgres, ["--version"]), VersionTimeout, cancellationToken);
+        var fields = result.Output.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var number = fields.FirstOrDefault(token => char.IsAsciiDigit(token[0]));
+        return number is null ? null : new string([.. number.TakeWhile(char.IsAsciiDigit)]);
     }
 }
