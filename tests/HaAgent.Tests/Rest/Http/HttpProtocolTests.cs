@@ -16,6 +16,7 @@ public class HttpProtocolTests
     [InlineData("GET /liveness HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK")]
     [InlineData("OPTIONS /primary HTTP/1.1\r\nConnection: close\r\n\r\n", "HTTP/1.1 200 OK")]
     [InlineData("\r\nOPTIONS / HTTP/1.0\n\n", "HTTP/1.1 200 OK")]
+    [InlineData("HEAD / HTTP/1.1\r\nConnection: keep-alive\r\n\r\nHEAD /replica HTTP/1.0\r\n\r\n", "HTTP/1.1 200 OK")]
     public async Task ReturnsNoBody_ForHealthCheckWithoutHost(string request, string expected)
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
