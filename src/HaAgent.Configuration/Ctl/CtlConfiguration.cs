@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Ctl;
@@ -24,10 +23,10 @@ public sealed class CtlConfiguration
     /// <summary>The configuration file of the packaged systemd unit.</summary>
     private const string ServiceConfigurationPath = "/etc/haagent/haagent.yml";
 
-    private CtlConfiguration(JsonObject root, string? path, ImmutableArray<string> warnings)
+    private CtlConfiguration(JsonObject root, ImmutableArray<string> warnings)
     {
         Root = root;
-        Path = path;
+
         Warnings = warnings;
     }
 
@@ -37,22 +36,8 @@ public sealed class CtlConfiguration
     /// </summary>
     public JsonObject Root { get; }
 
-    /// <summary>The file or directory that was read; null if only the environment was used.</summary>
-    public string? Path { get; }
-
     /// <summary>One message for each unknown key and invalid environment variable.</summary>
     public ImmutableArray<string> Warnings { get; }
-
-    /// <summary>The default cluster name; null if it is not set.</summary>
-    public string? Scope => ValueParsers.GetText(Root["scope"]) is { Length: > 0 } scope ? scope : null;
-
-    /// <summary>Returns the name and the content of the DCS section.</summary>
-    /// <exception cref="ConfigurationException">There is no section for a supported DCS.</exception>
-    public (string Name, JsonObject Section) GetDcsSection() => DcsSections.Choose(Root);
-
-    /// <summary>Reads the settings for REST API requests.</summary>
-    /// <param name="insecure">Whether the <c>-k</c> option was given.</param>
-    public CtlOptions ReadOptions(bool insecure) => CtlOptions.Read(Root, insecure);
 
     /// <summary>Loads the configuration file, and then applies the environment variables and the DCS URL.</summary>
     /// <param name="optionPath">The value of the <c>-c</c> option, or null.</param>
@@ -103,7 +88,6 @@ public sealed class CtlConfiguration
 
         return new CtlConfiguration(
             root,
-            path,
             [.. variableErrors.Select(variableError => variableError.Error.Message), .. warnings]
         );
     }
@@ -114,11 +98,11 @@ public sealed class CtlConfiguration
         var home = environment.GetValueOrDefault("HOME") is { Length: > 0 } given ? given : "/root";
         var configurationHome = environment.GetValueOrDefault("XDG_CONFIG_HOME") is { Length: > 0 } configured
             ? configured
-            : System.IO.Path.Combine(home, ".config");
+            : Path.Combine(home, ".config");
         return
         [
-            System.IO.Path.Combine(configurationHome, "haagent", "haagentctl.yaml"),
-            System.IO.Path.Combine(configurationHome, "patroni", "patronictl.yaml"),
+            Path.Combine(configurationHome, "haagent", "haagentctl.yaml"),
+            Path.Combine(configurationHome, "patroni", "patronictl.yaml"),
             ServiceConfigurationPath,
         ];
     }

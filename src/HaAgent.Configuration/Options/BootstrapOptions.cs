@@ -8,9 +8,8 @@ namespace HaAgent.Configuration.Options;
 /// <summary>
 /// The cluster-wide part of the <c>bootstrap</c> section. HaAgent.Postgres reads the rest, such as <c>initdb</c>.
 /// </summary>
-/// <param name="IsPresent">Whether the section exists, which allows this node to bootstrap a cluster.</param>
 /// <param name="Dcs">The initial dynamic configuration of a new cluster, with invalid settings removed.</param>
-public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
+public sealed record BootstrapOptions(JsonObject Dcs)
 {
     private const string DcsPath = "bootstrap.dcs";
 
@@ -29,7 +28,7 @@ public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
             invalid => CanBeOmitted(invalid) && !dcs.Critical.Contains(invalid),
             invalid => invalid.ToException(DcsPath + ".")
         );
-        return new BootstrapOptions(root[BootstrapSchema.Section.Path] is JsonObject, dcs.Document)
+        return new BootstrapOptions(dcs.Document)
         {
             Errors = [.. problemsByIsWarning[false]],
             Warnings =

@@ -16,8 +16,6 @@ public sealed record HaProxyOptions(
     int? AgentCheckPort
 )
 {
-    public static HaProxyOptions None { get; } = new([], [], AgentCheckPort: null);
-
     /// <param name="root">The whole configuration.</param>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public static HaProxyOptions Read(JsonObject root)

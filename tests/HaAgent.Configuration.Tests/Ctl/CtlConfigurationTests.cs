@@ -1,4 +1,6 @@
 using HaAgent.Configuration.Ctl;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
 using HaAgent.Dcs;
 using HaAgent.Model.Settings;
 
@@ -33,7 +35,8 @@ public sealed class CtlConfigurationTests : IDisposable
         Assert.Equal("option", LoadScope(Path.Combine(_directory.Path, "option")));
 
         string? LoadScope(string? option = null) =>
-            CtlConfiguration.Load(option, TestVariables.Create([.. variables]), DcsFactory.Sections).Scope;
+            (string?)
+                CtlConfiguration.Load(option, TestVariables.Create([.. variables]), DcsFactory.Sections).Root["scope"];
     }
 
     [Fact]
@@ -68,14 +71,19 @@ public sealed class CtlConfigurationTests : IDisposable
             environment,
             DcsFactory.Sections
         );
-        Assert.Equal(("s", "etcd3"), (configuration.Scope, configuration.GetDcsSection().Name));
+        Assert.Equal(
+            ("s", "etcd3"),
+            ((string?)configuration.Root["scope"], DcsSections.Choose(configuration.Root).Name)
+        );
     }
 
     [Fact]
     public void Fails_WhenNoDcsIsConfigured()
     {
         var error = Assert.Throws<ConfigurationException>(() =>
-            CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere")), DcsFactory.Sections).GetDcsSection()
+            DcsSections.Choose(
+                CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere")), DcsFactory.Sections).Root
+            )
         );
         Assert.StartsWith(
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3\n",
@@ -102,9 +110,8 @@ public sealed class CtlConfigurationTests : IDisposable
     public void KeepsTls_WhenDcsUrlReplacesHttpsUrl()
     {
         var path = _directory.WriteFile("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
-        var section = CtlConfiguration
-            .Load(path, TestVariables.Empty, DcsFactory.Sections, "etcd3://y")
-            .GetDcsSection()
+        var section = DcsSections
+            .Choose(CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections, "etcd3://y").Root)
             .Section;
         Assert.Equal(("https", "/p"), ((string?)section["protocol"], (string?)section["password_file"]));
     }
@@ -145,7 +152,10 @@ public sealed class CtlConfigurationTests : IDisposable
             "x.yml",
             "restapi: {authentication: {username: r, password: 0123}, cafile: /ca}\n"
         );
-        var options = CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections).ReadOptions(insecure: true);
+        var options = CtlOptions.Read(
+            CtlConfiguration.Load(path, TestVariables.Empty, DcsFactory.Sections).Root,
+            insecure: true
+        );
         Assert.Equal(
             ("r", "83", "/ca", true),
             (
@@ -156,13 +166,16 @@ public sealed class CtlConfigurationTests : IDisposable
             )
         );
         Assert.DoesNotContain("83", options.ToString(), StringComparison.Ordinal);
-        var both = CtlConfiguration
-            .Load(
-                path,
-                TestVariables.Create(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")),
-                DcsFactory.Sections
-            )
-            .ReadOptions(insecure: false);
+        var both = CtlOptions.Read(
+            CtlConfiguration
+                .Load(
+                    path,
+                    TestVariables.Create(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")),
+                    DcsFactory.Sections
+                )
+                .Root,
+            insecure: false
+        );
         Assert.Equal(("c", "p", false), (both.Authentication!.Username, both.Authentication.Password, both.Insecure));
     }
 }

@@ -6,17 +6,10 @@ namespace HaAgent.Configuration.Tests.Options;
 
 public class BootstrapOptionsTests
 {
-    [Fact]
-    public void ReportsWhetherNodeMayBootstrap()
-    {
-        Assert.Equal((false, "{}"), Read("name: a"));
-        Assert.Equal((true, "{}"), Read("bootstrap: {}"));
-        Assert.Equal((true, """{"ttl":30}"""), Read("bootstrap: {dcs: {ttl: 30}}"));
-
-        static (bool, string) Read(string yaml)
-        {
-            var options = BootstrapOptions.Read((JsonObject)Yaml11.Parse(yaml, "test")!);
-            return (options.IsPresent, options.Dcs.ToJsonString());
-        }
-    }
+    [Theory]
+    [InlineData("name: a", "{}")]
+    [InlineData("bootstrap: {}", "{}")]
+    [InlineData("bootstrap: {dcs: {ttl: 30}}", """{"ttl":30}""")]
+    public void ReadsTheInitialConfiguration(string yaml, string expected) =>
+        Assert.Equal(expected, BootstrapOptions.Read((JsonObject)Yaml11.Parse(yaml, "test")!).Dcs.ToJsonString());
 }

@@ -10,8 +10,6 @@ namespace HaAgent.Web.Hosting;
 /// <summary>The <c>haagent.web</c> section. The page takes its TLS and access rules from <c>restapi</c>.</summary>
 internal sealed record WebOptions
 {
-    public const string ListenSetting = "haagent.web.listen";
-
     /// <summary>The address of the page; null if the page is off. An empty host or <c>*</c> means all.</summary>
     public (string Host, int Port)? Listen { get; init; }
 
