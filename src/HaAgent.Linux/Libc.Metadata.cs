@@ -49,16 +49,12 @@ public static unsafe partial class Libc
     /// Reads the target of a symbolic link and returns its length, or -1 on error. No terminating NUL is written. See
     /// readlink(2).
     /// </summary>
-    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial nint readlink(string path, byte* buffer, nuint size);
-
-    /// <summary>Reads the target of a link whose path is a C string. See readlink(2).</summary>
     [LibraryImport(LibraryName)]
     public static partial nint readlink(byte* path, byte* buffer, nuint size);
 
     /// <summary>
-    /// Returns the path with all symbolic links resolved, or null on error. If <paramref name="resolved"/> is null, the
-    /// caller must <c>free</c> the result. See realpath(3).
+    /// Returns the path with all symbolic links resolved, or null on error. <paramref name="resolved"/> must have room
+    /// for <see cref="PATH_MAX"/> bytes. See realpath(3).
     /// </summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial byte* realpath(string path, byte* resolved);
