@@ -67,6 +67,45 @@ public sealed class WalEndTests
         Assert.Equal(await QueryLsnAsync(a, "pg_last_wal_replay_lsn()"), facts.EndOfCheckpoint);
     }
 
+    [Fact]
+    public async Task FinalPositionIsCheckpoint_WhenWalCannotBeDecoded()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        foreach (var segment in WalSegment.List(GetWalDirectory(a)))
+        {
+            var bytes = await File.ReadAllBytesAsync(segment.FilePath, TestServer.Cancellation);
+            new Random(1).NextBytes(bytes.AsSpan(WalPage.LongHeaderSize));
+            await File.WriteAllBytesAsync(segment.FilePath, bytes, TestServer.Cancellation);
+        }
+
+        var facts = (await a.Server.ReadControlAsync(TestServer.Cancellation))!;
+        Assert.Equal((facts.Checkpoint.Lsn, Lsn.Unknown), (facts.FinalPosition, facts.EndOfCheckpoint));
+    }
+
+    [Fact]
+    public async Task FindsOnlyCompleteRecords_AcrossPagesAndSmallSegments()
+    {
+        await using var a = await TestServer.StartPrimaryAsync(
+            change: configuration =>
+                configuration["bootstrap"]!["initdb"]!.AsArray().Add(JsonNode.Parse("""{"wal-segsize":"1"}""")),
+            fresh: true
+        );
+        List<Lsn> ends = [];
+        foreach (var bytes in (int[])[10, 8100, 20_000, 2_500_000])
+        {
+            ends.Add(await QueryLsnAsync(a, $"pg_logical_emit_message(true, 'p', repeat('x', {bytes}))"));
+        }
+
+        var wal = WalRecordReader.Open(GetWalDirectory(a), GetDirectoryReading(a).SystemIdentifier)!;
+        foreach (var end in ends)
+        {
+            var record = wal.FindLast(end)!;
+            Assert.Equal(end, record.End);
+            Assert.Equal(record.Previous, wal.FindLast(new Lsn(end.Value - 8))?.Position);
+        }
+    }
+
     [Theory]
     [InlineData(10)]
     [InlineData(20_000)]
