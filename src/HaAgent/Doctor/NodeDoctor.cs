@@ -23,7 +23,7 @@ internal sealed class NodeDoctor(
     FeatureContext agent,
     IPeers members,
     LeaseGuard leaseGuard,
-    PgBouncerService pgBouncer
+    PgBouncerService? pgBouncer = null
 ) : IDoctorSource
 {
     private const int DcsReads = 3;
@@ -48,7 +48,7 @@ internal sealed class NodeDoctor(
         var disks = _disks.RunAsync(postgres.Files.MeasureDisks);
         var certificates = _certificates.RunAsync(ReadCertificatesAsync);
         var peers = Task.WhenAll(others.Select(DiagnosePeerAsync));
-        var poolers = pgBouncer.DiagnoseAsync(status);
+        var poolers = pgBouncer?.DiagnoseAsync(status) ?? Task.FromResult<PoolerDiagnosis[]>([]);
         return new NodeDiagnosis(
             status.LastCluster?.LeaderName.Value,
             await dcs,
@@ -72,7 +72,7 @@ internal sealed class NodeDoctor(
 
     public async Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status) =>
         status.LastCluster?.LeaderName == status.Name
-            ? new([], await pgBouncer.RehearsePauseAsync(status))
+            ? new([], await (pgBouncer?.RehearsePauseAsync(status) ?? Task.FromResult<PauseProblem[]>([])))
             : new(await Task.Run(agent.Postgres.Doctor.FindReplayBlockersAsync), []);
 
     private async Task<DcsLatency> MeasureDcsAsync(NodeStatus status)
