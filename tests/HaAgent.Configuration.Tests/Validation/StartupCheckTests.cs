@@ -17,8 +17,8 @@ namespace HaAgent.Configuration.Tests.Validation;
 /// </summary>
 public sealed class StartupCheckTests : IDisposable
 {
-    /// <summary>RFC 6761 reserves this top-level domain for names that do not exist.</summary>
-    private const string UnknownHost = "no-such-host.invalid";
+    /// <summary>The resolver rejects a name that is not ASCII without using the network.</summary>
+    private const string UnknownHost = "no-such-höst";
 
     private readonly TempConfigDirectory _directory = new();
     private readonly int _restPort = FreePort.Find();

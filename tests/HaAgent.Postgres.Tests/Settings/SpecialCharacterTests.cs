@@ -59,7 +59,7 @@ public class SpecialCharacterTests
     [Theory]
     [InlineData("password", "two\nlines")]
     [InlineData("username", "two\nlines")]
-    [InlineData("password", "zero\0byte")]
+    [InlineData("password", "two\0parts")]
     public void RejectsControlCharactersWithoutShowingPassword(string key, string value)
     {
         var configuration = PostgresTestConfig.CreateMinimal();
@@ -71,7 +71,7 @@ public class SpecialCharacterTests
         var error = Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a"));
 
         Assert.Equal($"postgresql.authentication.replication.{key}", error.Setting);
-        Assert.Equal(key == "password", error.Value is null);
+        Assert.Equal(key != "password", error.Message.Contains(value[..3], StringComparison.Ordinal));
     }
 
     [Fact]
