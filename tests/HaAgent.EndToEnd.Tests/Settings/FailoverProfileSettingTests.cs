@@ -42,7 +42,7 @@ public class FailoverProfileSettingTests : ClusterTestBase
             """{"role":"replica","state":"stopped","version":"4.1.4"}"""
         );
         await Cluster.WaitForTtlAsync(30, ShortTimeout);
-        await AssertListedAsync("is not in force, because member peer1 does not support it");
+        await AssertListedAsync("is not in force, because member peer1 is not known to run HaAgent");
         await WaitForFailsafeMembersAsync(0);
         Assert.Equal("1", await GetMetricAsync(leader, "haagent_short_timing_blocked"));
         await AssertNoSplitBrainAsync();

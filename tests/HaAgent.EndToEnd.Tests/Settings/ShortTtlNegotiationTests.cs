@@ -46,7 +46,7 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         await Cluster.WaitForCyclesAsync(3, ShortTimeout);
         Assert.All(Cluster.Nodes, node =>
             Assert.Contains(
-                "peer1 does not support it",
+                "peer1 is not known to run HaAgent",
                 Assert.Single(FindWarnings(node.ReadLogTail(1000))),
                 StringComparison.Ordinal
             )
