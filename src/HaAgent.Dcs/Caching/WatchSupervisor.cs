@@ -43,7 +43,6 @@ internal sealed partial class WatchSupervisor(DcsConnection connection, TimeSpan
         {
             _startedAt = connection.Now;
             await watch(attempt.CancellationToken);
-            connection.Freshness.RaiseIfChanged();
         }
     }
 

@@ -22,6 +22,7 @@ internal sealed class ConsulWatch(ConsulConnection connection, ConsulKeyStore ke
         if (await FollowAsync(cancellationToken) is { } error)
         {
             await _outages.RecordFailureAsync(error, aclToken, cancellationToken);
+            connection.Freshness.RaiseIfChanged();
         }
     }
 

@@ -42,6 +42,8 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
         {
             connection.RecordOutageEvidence(endpoint, status);
         }
+
+        connection.Freshness.RaiseIfChanged();
     }
 
     /// <summary>
