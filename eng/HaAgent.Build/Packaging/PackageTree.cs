@@ -15,8 +15,10 @@ internal sealed class PackageTree(string root)
     /// <summary>Returns the regular files.</summary>
     public IEnumerable<FileInfo> Files =>
         new DirectoryInfo(root)
-            .EnumerateFiles("*", SearchOption.AllDirectories)
-            .Where(file => file.LinkTarget is null)
+            .EnumerateFiles(
+                "*",
+                new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint }
+            )
             .OrderBy(file => file.FullName, StringComparer.Ordinal);
 
     public void AddDirectory(string path)
