@@ -1,0 +1,55 @@
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Findings;
+
+/// <summary>Builds every command that a finding prints, quoted for a shell. A test parses each of them.</summary>
+/// <param name="member">The member to which the commands apply.</param>
+public sealed class AdviceCommands(string scope, NodeName member)
+{
+    public static string ShowAgentLog() => "journalctl -u haagent -n 100";
+
+    public static string StartAgent() => "systemctl start haagent";
+
+    public static string ShowAgentStatus() => "systemctl status haagent";
+
+    public static string ShowClock() => "timedatectl status";
+
+    public static string ShowDoctorHelp() => "haagentctl doctor --help";
+
+    public string Doctor() => Ctl("doctor");
+
+    public string Why() => member.IsNone ? Ctl("why") : Ctl("why", member.Value);
+
+    public string List() => Ctl("list");
+
+    public string Version() => Ctl("version");
+
+    public string Resume() => Ctl("resume");
+
+    public string Reload() => Ctl("reload", member.Value);
+
+    public string Restart() => Ctl("restart", member.Value);
+
+    public string RestartPending(bool onLeader) =>
+        Ctl("restart", "--pending", "--role", onLeader ? "leader" : "replica");
+
+    public string Reinit(bool fromLeader) =>
+        fromLeader ? Ctl("reinit", member.Value, "--from-leader") : Ctl("reinit", member.Value);
+
+    public string Failover() => Ctl("failover", "--candidate", member.Value);
+
+    public string EditConfig() => Ctl("edit-config");
+
+    /// <param name="value">The YAML text of the value. <c>null</c> removes the setting.</param>
+    public string SetSetting(string name, string value) => Ctl("edit-config", "-s", $"{name}={value}");
+
+    /// <inheritdoc cref="SetSetting"/>
+    public string SetParameter(string name, string value) => Ctl("edit-config", "-p", $"{name}={value}");
+
+    /// <param name="sql">A statement whose identifiers and literals are already quoted for SQL.</param>
+    public string Query(string sql) => Ctl("query", "-m", member.Value, "-c", sql);
+
+    private string Ctl(string command, params string[] arguments) =>
+        $"haagentctl {command} {string.Join(' ', arguments.Prepend(scope).Select(ShellArguments.Quote))}";
+}

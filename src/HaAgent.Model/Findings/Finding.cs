@@ -1,0 +1,88 @@
+using System.Text.Json.Serialization;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Model.Findings;
+
+/// <summary>One result of a check. A <see cref="FindingKind"/> creates it.</summary>
+/// <param name="Id">The stable ID of its kind. A member with a newer version may report an unknown ID.</param>
+/// <param name="Cause">
+/// What is wrong, as a clause without a final period. It stays the same while the problem lasts.
+/// </param>
+/// <remarks>Everything but <see cref="Detail"/> is readable without authentication.</remarks>
+public sealed record Finding(string Id, Question Question, Severity Severity, string Cause)
+{
+    /// <summary>The member that the finding concerns; null if it concerns the whole cluster.</summary>
+    public string? Member { get; init; }
+
+    /// <summary>Another member that is involved, such as the owner of a slot. Only the grouping uses it.</summary>
+    public string? Peer { get; init; }
+
+    /// <summary>The measured values, as a clause. They may change with each run of the check.</summary>
+    public string? Evidence { get; init; }
+
+    /// <summary>Text that is as confidential as the log, such as a server's message or a query.</summary>
+    public string? Detail { get; init; }
+
+    /// <summary>What to do, as one or two sentences; null if the check has passed.</summary>
+    public string? Advice { get; init; }
+
+    /// <summary>The <see cref="AdviceCommands">command</see> that fixes the problem, or shows more about it.</summary>
+    public string? Command { get; init; }
+
+    public bool IsSilenced { get; init; }
+
+    /// <summary>The section of the manual that describes the finding.</summary>
+    public string Docs => $"docs/reference/findings.md#{Id}";
+
+    [JsonIgnore]
+    public FindingKind Kind => FindingCatalog.Find(Id) ?? new FindingKind(Id, Question, FindingTraits.None, []);
+
+    /// <summary>Whether something has failed, as opposed to a weakness of the setup.</summary>
+    [JsonIgnore]
+    public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);
+
+    /// <summary>Adapts a fault that stops writes on the leader. On another member it endangers a failover.</summary>
+    public Finding ForRole(bool isLeader) =>
+        isLeader
+            ? this
+            : this with
+            {
+                Question = Question.Failover,
+                Severity = Severity == Severity.Critical ? Severity.Warning : Severity,
+            };
+
+    /// <summary>Returns the cause, the evidence and the detail as one clause.</summary>
+    public string Describe() =>
+        Cause + (Evidence is null ? "" : $" ({Evidence})") + (Detail is null ? "" : $": {Detail}");
+
+    public override string ToString() => $"{Id}{(Member is null ? "" : $" [{Member}]")}: {Describe()}";
+}
+
+/// <summary>The outcome of a check, from the best to the worst.</summary>
+[JsonConverter(typeof(SnakeCaseEnumConverter<Severity>))]
+public enum Severity
+{
+    Ok,
+
+    /// <summary>The check could not be performed.</summary>
+    Unknown,
+    Warning,
+    Critical,
+}
+
+/// <summary>The questions that an <see cref="Assessment"/> answers, in the order of their urgency.</summary>
+[JsonConverter(typeof(SnakeCaseEnumConverter<Question>))]
+public enum Question
+{
+    /// <summary>Can applications connect and write now, by the path that they use?</summary>
+    Writes,
+
+    /// <summary>Would a failover work now, and what would it lose?</summary>
+    Failover,
+
+    /// <summary>Could the data be restored?</summary>
+    Restore,
+
+    /// <summary>Is the cluster protected against strangers?</summary>
+    Security,
+}

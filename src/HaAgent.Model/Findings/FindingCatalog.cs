@@ -1,0 +1,108 @@
+using System.Collections.Immutable;
+using static HaAgent.Model.Findings.FindingTraits;
+using static HaAgent.Model.Findings.Question;
+
+namespace HaAgent.Model.Findings;
+
+/// <summary>Every kind of finding. docs/reference/findings.md describes each, under its ID.</summary>
+/// <remarks>An ID never changes, because operators silence findings and route alerts by it.</remarks>
+public static class FindingCatalog
+{
+    private static readonly OrderedDictionary<string, FindingKind> Kinds = [];
+
+    // The state of the cluster, which follows from the DCS and from the reports of all members.
+    public static readonly FindingKind NoPrimary = Add(
+        "no_primary",
+        Writes,
+        None,
+        "not_streaming",
+        "not_checked",
+        "no_failover_candidate"
+    );
+    public static readonly FindingKind NoFailoverCandidate = Add("no_failover_candidate", Failover);
+    public static readonly FindingKind PrimaryWithoutLock = Add("primary_without_lock", Writes, Risk, "not_candidate");
+    public static readonly FindingKind LeaderMismatch = Add("leader_mismatch", Failover, Risk);
+    public static readonly FindingKind MemberUnreachable = Add(
+        "member_unreachable",
+        Writes,
+        None,
+        "no_failover_candidate"
+    );
+    public static readonly FindingKind MemberMissing = Add(
+        "member_missing",
+        Failover,
+        None,
+        "no_primary",
+        "no_failover_candidate"
+    );
+    public static readonly FindingKind LoopStalled = Add("loop_stalled", Writes, None, "not_candidate");
+    public static readonly FindingKind ServerDown = Add(
+        "server_down",
+        Writes,
+        None,
+        "no_primary",
+        "not_candidate",
+        "not_checked"
+    );
+    public static readonly FindingKind ReplayPaused = Add(
+        "replay_paused",
+        Failover,
+        None,
+        "not_streaming",
+        "replay_lag",
+        "not_candidate"
+    );
+    public static readonly FindingKind WalReceiverHung = Add("wal_receiver_hung", Failover, None, "not_candidate");
+    public static readonly FindingKind NotStreaming = Add("not_streaming", Failover, None, "not_candidate");
+    public static readonly FindingKind ReplicationLag = Add("replication_lag", Failover, None, "not_candidate");
+    public static readonly FindingKind ReplayLag = Add("replay_lag", Failover);
+    public static readonly FindingKind NotCandidate = Add("not_candidate", Failover, None, "no_failover_candidate");
+    public static readonly FindingKind Paused = Add("paused", Failover, Decisive);
+    public static readonly FindingKind LeaderChangePending = Add("leader_change_pending", Failover);
+    public static readonly FindingKind SingleMember = Add("single_member", Failover, Setup | Decisive);
+    public static readonly FindingKind PendingRestart = Add("pending_restart", Failover);
+    public static readonly FindingKind NotChecked = Add("not_checked", Failover);
+
+    // The state of one member, which its HA loop knows.
+
+    // The DCS.
+    public static readonly FindingKind DcsUnreachable = Add(
+        "dcs_unreachable",
+        Failover,
+        None,
+        "no_primary",
+        "not_candidate"
+    );
+    public static readonly FindingKind DcsRecordUnreadable = Add("dcs_record_unreadable", Failover);
+
+    // PostgreSQL's settings, sessions, slots and archive.
+
+    // The connections between the members.
+
+    // The paths of the applications.
+
+    // The hosts, and the protection of the cluster.
+
+    // The differences between the members.
+    public static readonly FindingKind VersionDrift = Add("version_drift", Failover);
+    public static readonly FindingKind ParameterDrift = Add("parameter_drift", Failover);
+    public static readonly FindingKind ClockSkew = Add("clock_skew", Failover, Risk);
+
+    /// <summary>All kinds. Findings that are equally urgent are listed in this order.</summary>
+    public static IEnumerable<FindingKind> All => Kinds.Values;
+
+    public static FindingKind? Find(string id) => Kinds.GetValueOrDefault(id);
+
+    internal static int IndexOf(string id) => Kinds.IndexOf(id);
+
+    private static FindingKind Add(
+        string id,
+        Question question,
+        FindingTraits traits = None,
+        params ImmutableArray<string> explains
+    )
+    {
+        Kinds.Add(id, new FindingKind(id, question, traits, explains));
+        return Kinds[id];
+    }
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+
+namespace HaAgent.Model.Findings;
+
+/// <summary>An entry of the <see cref="FindingCatalog"/>. <see cref="Finding"/> describes the arguments.</summary>
+/// <param name="Explains">The IDs of the findings that are direct symptoms of this one.</param>
+public sealed record FindingKind(string Id, Question Question, FindingTraits Traits, ImmutableArray<string> Explains)
+{
+    public bool Has(FindingTraits trait) => Traits.HasFlag(trait);
+
+    /// <summary>Returns a fact that the answer to the question states. Most checks pass without a finding.</summary>
+    public Finding Ok(string fact) => new(Id, Question, Severity.Ok, fact);
+
+    public Finding Unknown(string cause, string? evidence, string advice, string command) =>
+        Create(Severity.Unknown, cause, evidence, advice, command);
+
+    public Finding Warning(string cause, string? evidence, string advice, string command) =>
+        Create(Severity.Warning, cause, evidence, advice, command);
+
+    public Finding Critical(string cause, string? evidence, string advice, string command) =>
+        Create(Severity.Critical, cause, evidence, advice, command);
+
+    public Finding Create(Severity severity, string cause, string? evidence, string advice, string command) =>
+        new(Id, Question, severity, cause)
+        {
+            Evidence = evidence,
+            Advice = advice,
+            Command = command,
+        };
+}
+
+/// <summary>How findings count. Without a trait, a critical one answers "no", and a warning "at risk".</summary>
+[Flags]
+public enum FindingTraits
+{
+    None = 0,
+
+    /// <summary>A weakness of the setup. It is listed after the faults, so that it does not hide a new one.</summary>
+    Setup = 1,
+
+    /// <summary>The answer is "at risk" even if the finding is critical.</summary>
+    Risk = 2,
+
+    /// <summary>The answer is "no" even if the finding is only a warning.</summary>
+    Decisive = 4,
+
+    /// <summary>The finding concerns the whole cluster, whichever member reports it.</summary>
+    Shared = 8,
+}
