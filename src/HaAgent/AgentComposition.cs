@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Checks;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
 using HaAgent.Features;
@@ -193,6 +194,20 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         services.AddSingleton(context).AddSingleton(_requestQueue).AddSingleton(_guard).AddSingleton<IPeers>(_peers);
         services.AddSingleton<IRestEndpoints>(new EventEndpoints(_events));
         services.AddSingleton(CreateRestService);
+        services.AddSingleton(provider => new CheckRunner(
+            provider.GetServices<NodeCheck>(),
+            _publishedStatus,
+            _options,
+            Clock
+        ));
+        services.AddHostedService(provider => provider.GetRequiredService<CheckRunner>());
+        services.AddSingleton<IHostedService>(provider => new FeatureService(
+            context,
+            provider.GetRequiredService<CheckRunner>().ApplyOptions
+        )
+        {
+            UsesCredentials = true,
+        });
         foreach (var feature in AgentFeatures.All)
         {
             feature.AddServices(services, context);
@@ -412,6 +427,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             LogRecordsLost = () => _log.RecordsLost,
             DcsRoundTrips = () => _dcs.RoundTrips,
             Catalog = () => _postgres.Catalog,
+            GetFindingsAsync = services.GetRequiredService<CheckRunner>().RefreshAsync,
             Endpoints = [.. services.GetServices<IRestEndpoints>()],
             Metrics = (writer, status) => metrics.ForEach(write => write(writer, status)),
             ReleaseMemory = ProcessResources.ReleaseMemory,

@@ -1,11 +1,14 @@
 using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.Doctor.Checks;
-using HaAgent.Ctl.Doctor.Gathering;
-using HaAgent.Ctl.Doctor.Reporting;
+using HaAgent.Ctl.Doctor;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
+using HaAgent.Ctl.Output;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
@@ -14,17 +17,16 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>doctor</c>: checks the DCS and all members, and optionally writes a support bundle.</summary>
 internal sealed class DoctorCommand : CtlCommand
 {
+    private const int UnknownExitCode = 3;
+
     private static readonly OptionSpec Format = CommonOptions.Format with { Choices = ["pretty", "json"] };
 
     private static readonly OptionSpec Skip = new(
         ["--skip"],
-        OptionKind.Choice,
-        "Omit this check. May be repeated.",
-        "CHECK"
-    )
-    {
-        Choices = DoctorChecks.Names,
-    };
+        OptionKind.Text,
+        "Silence the finding with this ID for this run. May be repeated.",
+        "ID"
+    );
 
     private static readonly OptionSpec Bundle = new(
         ["--bundle"],
@@ -48,17 +50,18 @@ internal sealed class DoctorCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Inspection,
-            UsageExitCode = DoctorReport.UnknownExitCode,
+            UsageExitCode = UnknownExitCode,
             Details =
             [
-                "The worst findings come first, each with one line of advice. The command changes nothing.",
+                "The first lines show whether applications can write, a failover would work, the data could be restored, "
+                    + "and access is protected. Each problem follows with its cause and a command. Nothing is changed.",
                 "The exit code is that of a Nagios plugin: 0 if all is well, 1 for a warning, 2 for a critical "
                     + "finding, and 3 if nothing is wrong but something could not be checked.",
             ],
             Examples =
             [
                 new CommandExample("doctor", "Check the cluster named in the configuration file."),
-                new CommandExample("doctor -f json --skip dcs_version", "Omit one check, and print JSON."),
+                new CommandExample("doctor -f json --skip dcs_version", "Silence one finding, and print JSON."),
                 new CommandExample("doctor --bundle", "Also write an archive for a support request."),
             ],
         };
@@ -70,6 +73,11 @@ internal sealed class DoctorCommand : CtlCommand
         ClusterEvidence evidence;
         try
         {
+            if (Array.Find(args.GetAll(Skip), id => FindingCatalog.Find(id) is null) is { } unknown)
+            {
+                throw new CtlException($"--skip: no finding has the ID {unknown}. See docs/reference/findings.md.");
+            }
+
             scope = context.ClusterName;
             collector = new EvidenceCollector(context, scope);
             evidence = await collector.CollectAsync();
@@ -77,21 +85,30 @@ internal sealed class DoctorCommand : CtlCommand
         catch (Exception e) when (e is CtlException or ConfigurationException)
         {
             // Exit code 1 would mean a warning, and a script expects the usual format.
-            var finding = Finding.Unknown(
+            var finding = FindingCatalog.NotChecked.Unknown(
                 e.Message.TrimEnd('.'),
-                "Correct the command line or the configuration of haagentctl."
+                evidence: null,
+                "Correct the command line or the configuration of haagentctl.",
+                AdviceCommands.ShowDoctorHelp()
             );
-            Print(new DoctorReport(scope, [finding with { Check = "setup" }], []), args, context);
+            Print(Assessment.Create([finding], []), scope, args, context);
             return;
         }
 
-        var report = new DoctorReport(scope, DoctorChecks.Run(evidence, args.GetAll(Skip)), args.GetAll(Skip));
-        Print(report, args, context);
+        var health = Assessment.Create(
+            evidence.Findings,
+            [.. args.GetAll(Skip), .. evidence.Survey?.Settings.SilencedFindings ?? []]
+        );
+        Print(health, scope, args, context);
         if (args.Has(Bundle) || args.Has(Output))
         {
             var time = evidence.Now.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
             var bundle = new SupportBundle(collector, evidence);
-            await bundle.CollectAsync(context.Settings, report);
+            await bundle.CollectAsync(
+                context.Settings,
+                new ExplanationText(useColor: false).Render(health, scope),
+                ToJson(health, scope)
+            );
             WriteBundle(
                 bundle,
                 args.GetText(Output) ?? $"haagent-{SupportBundle.ToFileName(scope)}-{time}.tar.gz",
@@ -100,12 +117,28 @@ internal sealed class DoctorCommand : CtlCommand
         }
     }
 
-    private static void Print(DoctorReport report, ParsedArguments args, CtlContext context)
+    private static void Print(Assessment health, string? scope, ParsedArguments args, CtlContext context)
     {
-        context.ExitCode = report.ExitCode;
+        context.ExitCode = health.Status switch
+        {
+            Severity.Ok => 0,
+            Severity.Warning => 1,
+            Severity.Critical => 2,
+            _ => UnknownExitCode,
+        };
         context.Terminal.Out.Write(
-            args.GetText(Format) == "json" ? JsonText.Spaced(report.ToJson()) + "\n" : report.ToText(context.UseColor)
+            args.GetText(Format) == "json"
+                ? JsonText.Spaced(ToJson(health, scope)) + "\n"
+                : new ExplanationText(context.UseColor).Render(health, scope)
         );
+    }
+
+    private static JsonObject ToJson(Assessment health, string? scope)
+    {
+        // Only null is serialized as null.
+        var document = JsonSerializer.SerializeToNode(health, DoctorJson.Default.Assessment)!.AsObject();
+        document.Insert(0, "cluster", scope);
+        return document;
     }
 
     private static void WriteBundle(SupportBundle bundle, string path, CtlContext context)
@@ -118,7 +151,7 @@ internal sealed class DoctorCommand : CtlCommand
         catch (CtlException e)
         {
             error.Write($"Error: {e.Message}\n");
-            context.ExitCode = DoctorReport.UnknownExitCode;
+            context.ExitCode = UnknownExitCode;
             return;
         }
 

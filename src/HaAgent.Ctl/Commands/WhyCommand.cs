@@ -75,7 +75,7 @@ internal sealed class WhyCommand : CtlCommand
             );
         }
 
-        var explanation = ClusterExplainer.Explain(await MemberSurvey.CollectAsync(context, cluster));
+        var explanation = ClusterExplainer.Explain(await MemberSurvey.CollectAsync(context, cluster, clusterName));
         Print(
             args,
             context,
@@ -108,7 +108,7 @@ internal sealed class WhyCommand : CtlCommand
         {
             var url = clusterName == context.Settings.Scope ? context.Settings.FindLocalApiUrl() : null;
             var reports = url is null ? [] : await MemberSurvey.FetchThroughAsync(context, url);
-            Print(args, context, ClusterExplainer.ExplainWithoutDcs(failure.Message, reports));
+            Print(args, context, ClusterExplainer.ExplainWithoutDcs(clusterName, failure.Message, reports));
             throw new CtlException(
                 url is null
                     ? "The members are unknown without the DCS. Run this command with the configuration file of an agent."

@@ -6,46 +6,58 @@ using HaAgent.Ctl.Members;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Ctl.Doctor.Gathering;
+namespace HaAgent.Ctl.Doctor;
 
 /// <summary>Queries the DCS and all members in parallel. A failure becomes a part of the evidence.</summary>
 internal sealed class EvidenceCollector(CtlContext context, string scope)
 {
-    private const string AddressAdvice = "Check the member's host and agent, and the network from this host.";
-
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A member may have to finish the measurements for another client first.</summary>
     private static readonly TimeSpan ActionTimeout = TimeSpan.FromSeconds(16);
+
+    private AdviceCommands Commands => new(scope, NodeName.None);
 
     /// <exception cref="CtlException">The cluster does not exist.</exception>
     /// <exception cref="ConfigurationException">The configuration of <c>haagentctl</c> is invalid.</exception>
     public async Task<ClusterEvidence> CollectAsync()
     {
         _ = context.Api; // Invalid TLS settings must end the command before any request is in progress.
-        var survey = context.Dcs.SurveyAsync();
         var (cluster, error) = await TryReadAsync();
         if (cluster is { Members.IsEmpty: true, Initialize: null, Config: null, Leader: null })
         {
-            await survey;
             throw new CtlException(
                 $"The cluster {scope} does not exist in {context.Dcs.Name}. Check its name and the namespace."
             );
         }
 
-        var examination = cluster is null ? ExamineWithoutDcsAsync() : ExamineAsync(cluster.Members);
-        var reports = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
-        var members = await examination;
-        var later = cluster is null ? null : (await TryReadAsync()).Cluster;
-        var hasLeaderChanged = later is not null && later.LeaderName != cluster?.LeaderName;
-        return new(context.Clock.GetUtcNow(), context.Dcs.Name, await survey, cluster, error, members, hasLeaderChanged)
-        {
-            Survey = reports,
-        };
+        var survey = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
+        var known = survey?.Cluster.Members.Select(member => new MemberEvidence(member, survey.GetReport(member.Name)));
+        var members = await Task.WhenAll((known ?? await FindMembersWithoutDcsAsync()).Select(DiagnoseAsync));
+        var reports = members.Select(member => member.Report).ToImmutableArray();
+        IEnumerable<Finding> findings = survey is null
+            ? ClusterFindings.FindWithoutDcs(scope, error ?? "", reports)
+            :
+            [
+                .. ClusterFindings.Find(survey with { Reports = reports }),
+                .. await CompareLeadersAsync(survey, members),
+            ];
+        return new(
+            context.Clock.GetUtcNow(),
+            survey,
+            error,
+            members,
+            [
+                .. findings,
+                .. MemberComparison.CompareClocks(members),
+                .. MemberComparison.CompareParameters(members, Commands),
+            ]
+        );
     }
 
     /// <summary>Requests a document from a member.</summary>
@@ -81,85 +93,79 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         }
     }
 
+    /// <summary>The members disagree for a moment while the leader changes, so the DCS is read again.</summary>
+    private async Task<IEnumerable<Finding>> CompareLeadersAsync(ClusterSurvey survey, MemberEvidence[] members) =>
+        (await TryReadAsync()).Cluster?.LeaderName == survey.Cluster.LeaderName
+            ? MemberComparison.CompareLeaders(members, survey.Cluster.LeaderName, Commands)
+            :
+            [
+                FindingCatalog.NotChecked.Unknown(
+                    "the leader changed while the checks ran",
+                    evidence: null,
+                    "Run the checks again.",
+                    Commands.Doctor()
+                ),
+            ];
+
     /// <summary>Asks the agent of the configuration file, and then the members that this agent last knew.</summary>
-    private async Task<ImmutableArray<MemberEvidence>> ExamineWithoutDcsAsync()
+    private async Task<IEnumerable<MemberEvidence>> FindMembersWithoutDcsAsync()
     {
-        if (
-            context.Settings.Scope != scope
-            || context.Settings.FindLocalApiUrl() is not { } url
-            || ValueParsers.GetText(context.Settings.Configuration["name"]) is not { } name
-        )
+        if (context.Settings.Scope != scope || context.Settings.FindLocalApiUrl() is not { } url)
         {
             return [];
         }
 
-        var local = await ExamineAsync(new Member { Name = new NodeName(name), ApiUrl = url });
-        var peers = local.Diagnosis?.Node.Peers ?? [];
-        return
-        [
-            local,
-            .. await ExamineAsync(peers.Select(peer => new Member { Name = new(peer.Name), ApiUrl = peer.ApiUrl })),
-        ];
-    }
-
-    private async Task<ImmutableArray<MemberEvidence>> ExamineAsync(IEnumerable<Member> members) =>
-        [.. await Task.WhenAll(members.Select(ExamineAsync))];
-
-    private async Task<MemberEvidence> ExamineAsync(Member member)
-    {
-        var response = await RequestAsync(HttpMethod.Get, member, "patroni");
-        var evidence = new MemberEvidence(
+        var (local, others) = await MemberSurvey.AskForMembersAsync(context, url);
+        var requests = others.Select(async member => new MemberEvidence(
             member,
-            response.Status == 200 ? MemberReport.Parse(NodeName.None, response.Text) : null
-        );
-        if (evidence.Status?.Document.GetText("patroni", "scope") is not { } reportedScope)
-        {
-            var reason = response.Status != 200 ? response.Text : "the response is not a status document";
-            return evidence with { Status = null, Gap = ($"the agent does not respond: {reason}", AddressAdvice) };
-        }
-
-        // Patroni has reported its name only since version 3.2.
-        var reportedName = evidence.Status?.Document.GetText("patroni", "name") ?? evidence.Name;
-        if ((reportedScope.Trim('/'), reportedName) != (scope.Trim('/'), evidence.Name))
-        {
-            var reason = $"{member.ApiUrl} leads to the member {reportedName} of the cluster {reportedScope}";
-            return evidence with { Status = null, Gap = (reason, "Correct restapi.connect_address on the member.") };
-        }
-
-        return evidence.RunsHaAgent
-            ? await DiagnoseAsync(evidence)
-            : evidence with
-            {
-                Gap = ("the member runs Patroni", "Check this member by hand, or migrate it to HaAgent."),
-            };
+            await context.Api.GetReportAsync(member, context.Cancellation)
+        ));
+        return [new(new Member { Name = local.Name, ApiUrl = url }, local), .. await Task.WhenAll(requests)];
     }
 
-    private async Task<MemberEvidence> DiagnoseAsync(MemberEvidence evidence)
+    /// <summary>Has a member run all of its checks. If it refuses, the findings of its last runs remain.</summary>
+    private async Task<MemberEvidence> DiagnoseAsync(MemberEvidence member)
     {
-        var sentAt = context.Clock.GetUtcNow();
-        var response = await RequestAsync(HttpMethod.Post, evidence.Record, DiagnosisReply.Path);
-        var receivedAt = context.Clock.GetUtcNow();
-        if (response.Status != 200)
+        if (!member.RunsHaAgent)
         {
-            const string Advice =
-                "Run haagentctl with the REST API's credentials, from a host that restapi.allowlist admits.";
-            var isDenied = response.Status is 401 or 403;
-            return evidence with
+            return member;
+        }
+
+        var sentAt = context.Clock.GetUtcNow();
+        var response = await RequestAsync(HttpMethod.Post, member.Record, DiagnosisReply.Path);
+        var receivedAt = context.Clock.GetUtcNow();
+        if (
+            response.Status == 200
+            && JsonInput.Deserialize(response.Text, DoctorJson.Default.DiagnosisReply) is { } reply
+        )
+        {
+            return member with
             {
-                IsAccessDenied = isDenied,
-                Gap = (response.Text, isDenied ? Advice : "See the member's log, and run haagentctl doctor again."),
+                Report = member.Report with { Findings = reply.Findings },
+                Diagnosis = reply,
+                ClockOffset = (reply.SentAt - receivedAt, reply.ReceivedAt - sentAt),
             };
         }
 
-        return JsonInput.Deserialize(response.Text, DoctorJson.Default.DiagnosisReply) is { } reply
-            ? evidence with
+        var (gap, advice) = response.Status switch
+        {
+            200 => ("the response is unreadable", "Use the same version of haagentctl and the agent."),
+            401 or 403 => (response.Text, "Use the REST API's credentials, on a host that restapi.allowlist admits."),
+            _ => (response.Text, "Run the checks again."),
+        };
+        var finding = FindingCatalog.NotChecked.Unknown(
+            "the member has not run its checks on request",
+            gap,
+            advice,
+            Commands.Doctor()
+        );
+        return member with
+        {
+            Report = member.Report with
             {
-                Diagnosis = reply,
-                ClockOffset = new(reply.SentAt - receivedAt, reply.ReceivedAt - sentAt),
-            }
-            : evidence with
-            {
-                Gap = ("the member's diagnosis is unreadable", "Use the same version of haagentctl and the agent."),
-            };
+                Findings = [.. member.Report.Findings ?? [], finding with { Member = member.Name }],
+            },
+            Gap = gap,
+        };
     }
 }

@@ -6,7 +6,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Client.Requests;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Ctl.DcsAccess;
-using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Settings;
 using HaAgent.Model.Cluster;
@@ -14,7 +13,7 @@ using HaAgent.Model.Doctor;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
-namespace HaAgent.Ctl.Doctor.Reporting;
+namespace HaAgent.Ctl.Doctor;
 
 /// <summary>Builds the archive of <c>haagentctl doctor --bundle</c>.</summary>
 /// <remarks>
@@ -30,7 +29,6 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
     [
         ("metrics", "metrics.txt"),
         ("history", "history.json"),
-        ("why", "why.json"),
         ("events", "events.json"),
     ];
 
@@ -41,14 +39,14 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
     /// <summary>What the bundle lacks, and why.</summary>
     public IReadOnlyList<string> Missing => _missing;
 
-    public async Task CollectAsync(CtlSettings settings, DoctorReport report)
+    public async Task CollectAsync(CtlSettings settings, string reportText, JsonNode reportJson)
     {
         _redactor.RememberEnvironment(settings.Environment);
         _files["haagentctl.yml"] = Yaml11Writer.WriteBlock(_redactor.MaskConfiguration(settings.Configuration));
         _files["version.txt"] = $"haagentctl {ProductVersion.Current}\n{IsoTime.Format(evidence.Now)}\n";
         AddDcs();
-        _files["doctor.txt"] = _redactor.RedactText(report.ToText(useColor: false));
-        AddJson("doctor.json", report.ToJson());
+        _files["doctor.txt"] = _redactor.RedactText(reportText);
+        AddJson("doctor.json", reportJson);
         var responses = await Task.WhenAll(evidence.Members.Select(DownloadAsync));
         foreach (var (index, member) in evidence.Members.Index())
         {
@@ -56,11 +54,9 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
             AddMember($"members/{index + 1}-{ToFileName(member.Name)}", member, responses[index]);
         }
 
-        foreach (var name in evidence.FindMissingMembers())
+        foreach (var name in evidence.Survey?.FindMissingMembers() ?? [])
         {
-            _missing.Add(
-                PrintableText.Escape($"all files of the member with the slot {name}: it has no key in the DCS")
-            );
+            _missing.Add(PrintableText.Escape($"all files of {name}: it has no key in the DCS"));
         }
 
         _files["missing.txt"] = _redactor.RedactText(string.Concat(_missing.Select(line => line + "\n")));
@@ -106,7 +102,7 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
 
     private void AddDcs()
     {
-        if (evidence.Cluster is not { } cluster)
+        if (evidence.Survey?.Cluster is not { } cluster)
         {
             _missing.Add($"the keys in the DCS: {evidence.ClusterError}");
             return;
@@ -143,7 +139,7 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
     {
         IEnumerable<string> paths = member switch
         {
-            { Status: null } => [],
+            { Report.Error: not null } => [],
             { RunsHaAgent: false } => Documents.Take(2).Select(document => document.Path),
             _ => [.. Documents.Select(document => document.Path), SupportFile.Path],
         };
@@ -163,9 +159,9 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
 
     private void AddMember(string directory, MemberEvidence member, (string Path, MemberReply Response)[] responses)
     {
-        if (member.Status is not null)
+        if (member.Report.Error is null)
         {
-            AddJson($"{directory}/status.json", member.Status.Document.CopyField());
+            AddJson($"{directory}/status.json", member.Report.Document.CopyField());
         }
 
         if (member.Diagnosis is { } diagnosis)
@@ -177,11 +173,7 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
         }
         else
         {
-            AddMissing(
-                member,
-                member.RunsHaAgent ? "the diagnosis" : "the diagnosis, settings and logs",
-                member.Gap.Reason
-            );
+            AddMissing(member, member.RunsHaAgent ? "the diagnosis" : "the diagnosis, settings and logs", member.Gap);
         }
 
         foreach (var (path, response) in responses)

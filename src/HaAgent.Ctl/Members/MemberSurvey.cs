@@ -13,11 +13,18 @@ internal static class MemberSurvey
     private const int MaxQueryLength = 500;
 
     /// <summary>Polls the members of a cluster for the election forecast.</summary>
-    public static Task<ClusterSurvey> CollectAsync(CtlContext context, ClusterState cluster)
+    /// <param name="scope">The name of the cluster, if it is not the one on the command line.</param>
+    public static Task<ClusterSurvey> CollectAsync(CtlContext context, ClusterState cluster, string? scope = null)
     {
         var config = ClusterConfig.From(cluster);
         var settings = (config.Settings ?? HaSettings.Default) with { Pause = config.Modes.IsPaused };
-        return ClusterSurvey.CollectAsync(cluster, settings, member => FetchAsync(context, member), context.Clock);
+        return ClusterSurvey.CollectAsync(
+            scope ?? context.ClusterName,
+            cluster,
+            settings,
+            member => FetchAsync(context, member),
+            context.Clock
+        );
     }
 
     /// <summary>Requests the reports of one agent, and of the members that this agent last saw in the DCS.</summary>

@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Text;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Output;
 
-/// <summary>Renders the output of <c>why</c> and of a dry run. An instance renders one of them.</summary>
+/// <summary>Renders the output of <c>why</c>, <c>doctor</c> or a dry run. An instance renders one of them.</summary>
 /// <remarks>Control characters are escaped, because the texts come from the DCS and from the members.</remarks>
 internal sealed class ExplanationText(bool useColor)
 {
@@ -15,15 +16,56 @@ internal sealed class ExplanationText(bool useColor)
     public string Render(ClusterExplanation explanation)
     {
         AppendLine("", explanation.Summary, explanation.Leader is null ? AnsiColor.Red : AnsiColor.Bold);
-        foreach (var finding in explanation.Findings)
+        var setup = explanation.Health.Problems.RemoveAll(problem => !problem.IsAboutSetup);
+        foreach (var problem in explanation.Health.Problems.Except(setup))
         {
-            AppendLine("! ", finding, AnsiColor.Yellow);
+            AppendProblem(problem);
         }
 
         AppendLine("", explanation.Forecast, explanation.Successors.IsEmpty ? AnsiColor.Red : AnsiColor.Bold);
         foreach (var member in explanation.Members)
         {
             AppendMember(member);
+        }
+
+        if (!setup.IsEmpty)
+        {
+            AppendLine(
+                "\nWarnings about the setup, which haagentctl doctor explains: ",
+                ListIds(setup.SelectMany(problem => problem.Causes))
+            );
+        }
+
+        return _text.ToString();
+    }
+
+    /// <summary>The first line has the status and the most urgent cause, as Nagios expects.</summary>
+    public string Render(Assessment health, string? cluster)
+    {
+        var headline = health.Problems is [var first, ..]
+            ? first.Summary
+            : $"no problem was found in the cluster {cluster}";
+
+        // Nagios takes the text after a vertical bar for performance data.
+        AppendLine($"{GetLabel(health.Status, width: 0)}: ", headline.Replace('|', '/'));
+        foreach (var answer in health.Answers)
+        {
+            var word = answer.Answer == AnswerKind.AtRisk ? "at risk" : answer.Answer.ToString().ToLowerInvariant();
+            AppendLine(
+                $"{GetTitle(answer.Question), -24}{Paint(word.PadRight(9), GetColor(answer.Severity))}",
+                answer.Reason
+            );
+        }
+
+        foreach (var problem in health.Problems)
+        {
+            _text.Append('\n');
+            AppendProblem(problem);
+        }
+
+        if (!health.Silenced.IsEmpty)
+        {
+            AppendLine("\nSilenced: ", ListIds(health.Silenced));
         }
 
         return _text.ToString();
@@ -52,6 +94,47 @@ internal sealed class ExplanationText(bool useColor)
 
         return _text.ToString();
     }
+
+    private void AppendProblem(FindingGroup problem)
+    {
+        AppendLine(GetLabel(problem.Severity, width: 11), problem.Summary);
+        foreach (var symptom in problem.Symptoms.Where(symptom => symptom.Severity != Severity.Unknown))
+        {
+            AppendField("effect", symptom.ToString());
+        }
+
+        AppendField("advice", problem.Causes[0].Advice);
+        foreach (var command in problem.Causes.Select(cause => cause.Command).Distinct())
+        {
+            AppendField("run", command);
+        }
+
+        AppendField("see", problem.Causes[0].Docs);
+    }
+
+    private static string ListIds(IEnumerable<Finding> findings) =>
+        string.Join(", ", findings.Select(finding => finding.Id).Distinct());
+
+    private static string GetTitle(Question question) =>
+        question switch
+        {
+            Question.Writes => "Applications can write",
+            Question.Failover => "A failover would work",
+            Question.Restore => "Data can be restored",
+            _ => "Access is protected",
+        };
+
+    private string GetLabel(Severity severity, int width) =>
+        Paint(severity.ToString().ToUpperInvariant().PadRight(width), GetColor(severity));
+
+    private static Func<string, string> GetColor(Severity severity) =>
+        severity switch
+        {
+            Severity.Critical => AnsiColor.Red,
+            Severity.Warning => AnsiColor.Yellow,
+            Severity.Ok => AnsiColor.Green,
+            _ => AnsiColor.Cyan,
+        };
 
     private void AppendMember(MemberExplanation member)
     {

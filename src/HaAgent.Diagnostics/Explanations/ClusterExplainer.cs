@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -22,7 +23,7 @@ public static class ClusterExplainer
         {
             Summary = summary,
             Forecast = $"{premise}, {outcome}",
-            Findings = [.. ClusterFindings.Find(survey)],
+            Health = ClusterFindings.Assess(survey),
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
             BytesAtRisk = GetBytesAtRisk(survey, successors),
@@ -36,35 +37,25 @@ public static class ClusterExplainer
         };
     }
 
-    /// <summary>Returns the intended candidates that cannot be promoted, each with the first cause.</summary>
-    public static IEnumerable<(NodeName Name, FailedCondition Cause)> FindFaultyCandidates(ClusterSurvey survey)
-    {
-        ArgumentNullException.ThrowIfNull(survey);
-        return from forecast in ElectionForecast.AfterLeaderLoss(survey)
-            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(fault => fault.Kind == ConditionKind.NoFailoverTag)
-            select (forecast.Name, forecast.Faults[0]);
-    }
-
     /// <summary>Explains what the members report while the DCS cannot be read. No election is predicted.</summary>
     /// <param name="error">Why the DCS cannot be read, as a sentence.</param>
     /// <param name="reports">The reports of the members whose addresses are known; may be empty.</param>
-    public static ClusterExplanation ExplainWithoutDcs(string error, IReadOnlyList<MemberReport> reports)
+    public static ClusterExplanation ExplainWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
     {
         ArgumentNullException.ThrowIfNull(reports);
         return new ClusterExplanation
         {
             Summary = SummarizeWithoutDcs(reports),
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
-            Findings = [error, .. reports.Select(ClusterFindings.FindFault).OfType<string>()],
+            Health = Assessment.Create(ClusterFindings.FindWithoutDcs(scope, error, reports), []),
             Members = [.. reports.Select(report => ExplainReport(report, MemberVerdict.Unknown))],
         };
     }
 
     /// <summary>Returns whether the members' responses show that neither a primary nor a standby leader runs.</summary>
-    /// <param name="members">The role and the state of each known member; null if it did not respond.</param>
     /// <remarks>A single response shows nothing, because that agent may never have seen the other members.</remarks>
-    public static bool ShowsNoPrimary(ImmutableArray<(string? Role, string? State)> members) =>
-        members.Length > 1 && members.All(member => member is ("replica" or "demoted", _) or (_, "stopped"));
+    internal static bool ShowsNoPrimary(IReadOnlyList<MemberReport> reports) =>
+        reports.Count > 1 && reports.All(report => report is { Role: "replica" or "demoted" } or { State: "stopped" });
 
     /// <summary>Returns a clause such as <c>b would be promoted</c>.</summary>
     internal static string DescribeSuccessors(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
@@ -100,7 +91,7 @@ public static class ClusterExplainer
     }
 
     /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
-    private static long? GetBytesAtRisk(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
+    internal static long? GetBytesAtRisk(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
     {
         var bytes = successors.Max(successor => survey.GetLag(successor.Name));
         return survey.LeaderPosition.IsKnown || bytes > 0 ? bytes : null;
@@ -108,7 +99,7 @@ public static class ClusterExplainer
 
     private static string SummarizeWithoutDcs(IReadOnlyList<MemberReport> reports)
     {
-        if (ShowsNoPrimary([.. reports.Select(report => (report.Role, report.State))]))
+        if (ShowsNoPrimary(reports))
         {
             return "The DCS is unavailable. No member runs as primary, so the cluster accepts no writes.";
         }
@@ -137,14 +128,20 @@ public static class ClusterExplainer
             return "no member would be promoted, because there is no other member.";
         }
 
-        var causes = forecasts.Select(forecast =>
-            $"{forecast.Name}: {forecast.FailedConditions[0].Condition}: {forecast.FailedConditions[0].Actual}"
-        );
         var subject = forecasts.Any(forecast => forecast.Verdict == MemberVerdict.Unknown)
             ? "no member that responded"
             : "no member";
-        return $"{subject} would be promoted ({string.Join("; ", causes)}).";
+        return $"{subject} would be promoted ({DescribeObstacles(forecasts)}).";
     }
+
+    /// <summary>Lists the first failed condition of each member. None of them may be a successor.</summary>
+    internal static string DescribeObstacles(IEnumerable<CandidateForecast> forecasts) =>
+        string.Join(
+            "; ",
+            forecasts.Select(forecast =>
+                $"{forecast.Name}: {forecast.FailedConditions[0].Condition}: {forecast.FailedConditions[0].Actual}"
+            )
+        );
 
     private static string DescribeLeadership(ClusterSurvey survey) =>
         (survey.Settings.Standby, survey.Settings.Sync.Mode) switch

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using HaAgent.Model.Findings;
 
 namespace HaAgent.Diagnostics.Explanations;
 
@@ -13,8 +14,8 @@ public sealed record ClusterExplanation
     /// <summary>One or two sentences that state who would be promoted and what could be lost.</summary>
     public required string Forecast { get; init; }
 
-    /// <summary>Problems and missing information, one sentence each. The list is empty in a healthy cluster.</summary>
-    public required ImmutableArray<string> Findings { get; init; }
+    /// <summary>The answers to the four questions, and the findings.</summary>
+    public required Assessment Health { get; init; }
 
     /// <summary>The member that holds the leader lock; null if there is none or the DCS is unavailable.</summary>
     public string? Leader { get; init; }

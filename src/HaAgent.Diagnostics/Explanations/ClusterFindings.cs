@@ -1,118 +1,267 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using static HaAgent.Model.Findings.Quantities;
 
 namespace HaAgent.Diagnostics.Explanations;
 
-/// <summary>Lists what is wrong or unknown in a cluster, one sentence each, the most likely cause first.</summary>
-internal static class ClusterFindings
+/// <summary>Combines the members' own findings with those that only the whole cluster shows. Pure.</summary>
+public static class ClusterFindings
 {
-    /// <summary>The default size of a WAL segment. A smaller replay backlog is normal under load.</summary>
-    private const long MaxUnreplayedBytes = 16 << 20;
+    /// <summary>A standby does not run with a lower value of these parameters than the primary.</summary>
+    private static readonly string[] StandbyLimits =
+    [
+        "max_connections",
+        "max_locks_per_transaction",
+        "max_prepared_transactions",
+        "max_wal_senders",
+        "max_worker_processes",
+    ];
 
-    public static IEnumerable<string> Find(ClusterSurvey survey) =>
+    public static Assessment Assess(ClusterSurvey survey) =>
+        Assessment.Create(Find(survey), survey.Settings.SilencedFindings);
+
+    public static IEnumerable<Finding> Find(ClusterSurvey survey) =>
         [
-            .. survey.Cluster.Unreadable.Select(record =>
-                $"The DCS record {record.Key} is unreadable: {record.Problem}."
+            .. survey.Names.SelectMany(name => MemberFindings.Find(survey, name)),
+            .. CheckDcsRecords(survey),
+            .. CheckLeader(survey),
+            .. CheckFailover(survey),
+            .. CheckPendingRestart(survey),
+            .. CheckVersions(survey),
+        ];
+
+    /// <inheritdoc cref="ClusterExplainer.ExplainWithoutDcs"/>
+    public static IEnumerable<Finding> FindWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
+    {
+        var commands = new AdviceCommands(scope, NodeName.None);
+        IEnumerable<Finding> findings =
+        [
+            FindingCatalog.DcsUnreachable.Critical(
+                "the DCS cannot be read",
+                error.TrimEnd('.'),
+                "Check that the DCS runs, and check the network and the DCS settings.",
+                commands.Doctor()
             ),
-            .. survey
-                .Names.Select(name => FindFault(survey.GetReport(name)) ?? FindReplicationFault(survey, name))
-                .OfType<string>(),
-            .. FindAbsentMembers(survey)
-                .Select(name => $"{name} has no member key: its agent is down or cannot reach the DCS."),
-            .. FindOperatorActions(survey),
+            .. reports.SelectMany(report =>
+                MemberFindings.FindInReport(scope, report, isLeader: report.Answer is { InRecovery: false })
+            ),
         ];
-
-    /// <summary>Returns the most important fault that a member's report shows by itself, or null.</summary>
-    public static string? FindFault(MemberReport report) =>
-        report switch
-        {
-            { Error: { } error } => $"{report.Name} does not respond: {error.TrimEnd('.')}.",
-            { Knowledge.IsLoopStalled: true } => $"The agent of {report.Name} responds, but its HA loop has stopped.",
-            { Knowledge.FailedConditions: [{ Kind: ConditionKind.DcsUnavailable }] } => report.Problem is null
-                ? $"{report.Name} cannot reach the DCS."
-                : $"{report.Name} cannot reach the DCS. It reports: {report.Problem}.",
-            { Problem: { } problem } => $"{report.Name}: {problem}.",
-            { State: "unknown" } => $"PostgreSQL on {report.Name} does not respond to its agent.",
-            { State: not "running", Reason: { } reason } =>
-                $"The state of {report.Name} is \"{report.State}\": {reason.TrimEnd('.')}.",
-            { State: not "running" } => $"The state of {report.Name} is \"{report.State}\".",
-            _ => null,
-        };
-
-    /// <summary>Describes a candidate's replay lag if it would delay a promotion; otherwise returns null.</summary>
-    public static string? FindReplayBacklog(MemberReport report)
-    {
-        if (report.Answer is not { Replayed.IsKnown: true, Tags.NoFailover: false } answer)
-        {
-            return null;
-        }
-
-        if (answer.ReplayBlocker is { } session)
-        {
-            return $"A query of {session} blocks WAL replay on {report.Name}. A failover to it would end that session.";
-        }
-
-        var bytes = answer.Position.AheadOf(answer.Replayed).Value;
-        var limit = answer.ReplayPaused ? 0 : MaxUnreplayedBytes;
-        return bytes > limit
-            ? $"{report.Name} must replay {ConditionText.FormatBytes(bytes)} of WAL before it can be promoted."
-            : null;
+        return ClusterExplainer.ShowsNoPrimary(reports)
+            ? findings.Append(
+                FindingCatalog.NoPrimary.Critical(
+                    "no member runs as primary",
+                    evidence: null,
+                    "Restore the DCS. The members then elect a leader.",
+                    commands.Why()
+                )
+            )
+            : findings;
     }
 
-    private static string? FindReplicationFault(ClusterSurvey survey, NodeName name)
+    private static IEnumerable<Finding> CheckDcsRecords(ClusterSurvey survey)
     {
-        var answer = survey.GetReport(name).Answer;
-        if (name == survey.Cluster.LeaderName || answer is null)
+        var commands = survey.GetCommands(NodeName.None);
+        foreach (var record in survey.Cluster.Unreadable)
         {
-            return null;
+            yield return FindingCatalog.DcsRecordUnreadable.Warning(
+                $"the DCS record {record.Key} is unreadable",
+                record.Problem,
+                "Find out what has written the record, and correct or delete it.",
+                commands.List()
+            );
         }
 
-        var lag = survey.GetLag(name) ?? 0;
-        var behind = $"{ConditionText.FormatBytes(lag)} behind";
-
-        // Without the leader's position the lag is only a lower bound.
-        var lagClause = survey.LeaderPosition.IsKnown ? $", and is {behind}" : "";
-        return answer switch
+        foreach (var name in survey.FindMissingMembers())
         {
-            { InRecovery: false } => $"{name} runs as primary without the leader lock.",
-            { ReplayPaused: true } => $"WAL replay is paused on {name}.",
-            { IsWalReceiverHung: true } => $"{name} has a hung WAL receiver{lagClause}.",
-            _ when survey.Cluster.IsUnlocked => null,
-            { IsStreaming: false, Tags.NoStream: false } => $"{name} is not streaming{lagClause}.",
-            _ when survey.HasStalled(name) => $"{name} is connected, but has stopped receiving WAL{lagClause}.",
-            _ when lag > survey.Settings.MaximumLagOnFailover.Value =>
-                $"{name} is {behind}, which exceeds maximum_lag_on_failover.",
-            _ => FindReplayBacklog(survey.GetReport(name)),
-        };
-    }
-
-    /// <summary>Describes the members that have no key, but that other keys or retained slots still name.</summary>
-    private static IEnumerable<string> FindAbsentMembers(ClusterSurvey survey)
-    {
-        var cluster = survey.Cluster;
-        IEnumerable<string> named =
-        [
-            .. cluster.Sync is { IsActive: true, IsUnreadable: false }
-                ? [cluster.Sync.Leader.Value]
-                : Array.Empty<string>(),
-            .. cluster.Sync.Voters,
-            .. cluster.Failsafe?.Keys ?? [],
-        ];
-        return named
-            .Concat(cluster.Status.RetainSlots)
-            .ExceptBy(survey.Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName())
-            .Select(name => named.Contains(name) ? name : $"The member with the slot {name}");
-    }
-
-    private static IEnumerable<string> FindOperatorActions(ClusterSurvey survey)
-    {
-        if (survey.Settings.Pause)
-        {
-            yield return "The cluster is paused (maintenance mode), so there is no automatic failover.";
+            var finding = FindingCatalog.MemberMissing.Warning(
+                "the agent is down or cannot reach the DCS",
+                "its member key is gone",
+                "Start the agent on its host. A member that was removed is forgotten after member_slots_ttl.",
+                AdviceCommands.StartAgent()
+            );
+            yield return finding with
+            {
+                Member = name,
+            };
         }
 
         if (survey.Cluster.Failover is { IsPresent: true, IsScheduled: false } request)
         {
-            yield return $"A {request.Action} has been requested and has not finished.";
+            yield return FindingCatalog.LeaderChangePending.Warning(
+                $"a {request.Action} has been requested and has not finished",
+                evidence: null,
+                "If this lasts, see what the members are waiting for.",
+                commands.Why()
+            );
+        }
+    }
+
+    private static IEnumerable<Finding> CheckLeader(ClusterSurvey survey)
+    {
+        var leader = survey.Cluster.LeaderName;
+        return survey.GetReport(leader) switch
+        {
+            _ when leader.IsNone => [Report("no member holds the leader lock")],
+            _ when survey.Cluster.LeaderMember is null =>
+            [
+                Report($"the leader key names {leader}, which is not a member"),
+            ],
+            { Error: not null } => [],
+            { State: not "running" } => [Report($"the leader {leader} runs no primary")],
+            { Role: "standby_leader" } =>
+            [
+                FindingCatalog.NoPrimary.Ok($"{leader} serves reads; this standby cluster is not meant to take writes"),
+            ],
+            { Answer.InRecovery: true } => [Report($"{leader} holds the leader lock, but runs a standby")],
+            _ => [FindingCatalog.NoPrimary.Ok($"{leader} runs as primary")],
+        };
+
+        Finding Report(string cause) =>
+            FindingCatalog.NoPrimary.Critical(
+                cause,
+                evidence: null,
+                "See what each member is waiting for.",
+                survey.GetCommands(NodeName.None).Why()
+            );
+    }
+
+    private static IEnumerable<Finding> CheckFailover(ClusterSurvey survey)
+    {
+        var commands = survey.GetCommands(NodeName.None);
+        if (survey.Settings.Pause)
+        {
+            return
+            [
+                FindingCatalog.Paused.Warning(
+                    "the cluster is paused, so it does not fail over",
+                    evidence: null,
+                    "Resume it after the maintenance.",
+                    commands.Resume()
+                ),
+            ];
+        }
+
+        if (survey.Cluster.Members.Length == 1 && !survey.FindMissingMembers().Any())
+        {
+            return
+            [
+                FindingCatalog.SingleMember.Warning(
+                    "the cluster has only one member",
+                    evidence: null,
+                    "Configure and start the agent on another host.",
+                    AdviceCommands.StartAgent()
+                ),
+            ];
+        }
+
+        var forecasts = ElectionForecast.AfterLeaderLoss(survey);
+        var faulty =
+            from forecast in forecasts
+            where !forecast.Faults.IsEmpty && !forecast.Faults.Any(fault => fault.Kind == ConditionKind.NoFailoverTag)
+            let finding = FindingCatalog.NotCandidate.Warning(
+                "the member cannot be promoted",
+                forecast.Faults[0].ToString(),
+                "See each condition that it fails.",
+                survey.GetCommands(forecast.Name).Why()
+            )
+            select finding with
+            {
+                Member = forecast.Name.Value,
+            };
+        return faulty.Append(CheckSuccessor(survey, forecasts));
+    }
+
+    private static Finding CheckSuccessor(ClusterSurvey survey, ImmutableArray<CandidateForecast> forecasts)
+    {
+        var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
+        if (successors.IsEmpty)
+        {
+            return FindingCatalog.NoFailoverCandidate.Create(
+                forecasts.Any(forecast => forecast.Verdict == MemberVerdict.Unknown)
+                    ? Severity.Unknown
+                    : Severity.Critical,
+                "no member would be promoted",
+                forecasts.IsEmpty ? "all other members are down" : ClusterExplainer.DescribeObstacles(forecasts),
+                "See each condition that the members fail.",
+                survey.GetCommands(NodeName.None).Why()
+            );
+        }
+
+        var loss = ClusterExplainer.GetBytesAtRisk(survey, successors) switch
+        {
+            _ when survey.Settings.Standby is not null => "follow the remote primary",
+            _ when successors.All(successor => successor.HasAllCommits) => "lose no acknowledged commit",
+            { } bytes => $"could lose the latest commits (asynchronous, {FormatBytes(bytes)} behind)",
+            null => "could lose the latest commits (asynchronous)",
+        };
+        return FindingCatalog.NoFailoverCandidate.Ok(
+            $"{string.Join(" or ", successors.Select(successor => successor.Name))} would take over and {loss}"
+        );
+    }
+
+    /// <summary>Advises only the next step, because a replica must see the primary's restart before its own.</summary>
+    private static IEnumerable<Finding> CheckPendingRestart(ClusterSurvey survey)
+    {
+        var pending = survey.Reports.Where(report => report.Document.IsTrue("pending_restart")).ToList();
+        var leader = pending.Find(report => report.Name == survey.Cluster.LeaderName);
+        var lowersLimit = leader is not null && GetChanges(leader).Any(IsLoweredLimit);
+        var (advice, isLeaderNext) = leader switch
+        {
+            null => ("Restart the replicas.", false),
+            _ when pending.Count == 1 => ("Restart the leader, or switch over.", true),
+            _ when lowersLimit => (
+                "Restart the leader first and then the replicas: a replica cannot use a lower limit than the primary.",
+                true
+            ),
+            _ => ("Restart the replicas first, and then the leader.", false),
+        };
+        return from report in pending
+            let changes = GetChanges(report).ToList()
+            let finding = FindingCatalog.PendingRestart.Warning(
+                $"a restart is pending for {string.Join(", ", changes.Select(change => change.Name).DefaultIfEmpty("a parameter"))}",
+                changes.Count == 0
+                    ? null
+                    : string.Join(", ", changes.Select(change => $"{change.Old} to {change.New}")),
+                advice,
+                survey.GetCommands(report.Name).RestartPending(isLeaderNext)
+            )
+            select finding with
+            {
+                Member = report.Name.Value,
+            };
+    }
+
+    private static IEnumerable<(string Name, string Old, string New)> GetChanges(MemberReport report)
+    {
+        return report
+            .Document.GetFields("pending_restart_reason")
+            .Select(change => (change.Name, Read(change, "old_value"), Read(change, "new_value")));
+
+        static string Read(JsonProperty change, string key) =>
+            new SecretRedactor().MaskParameter(change.Name, change.Value.GetField(key).ToString());
+    }
+
+    private static bool IsLoweredLimit((string Name, string Old, string New) change) =>
+        StandbyLimits.Contains(change.Name)
+        && ValueParsers.ParseInteger(change.New) < ValueParsers.ParseInteger(change.Old);
+
+    private static IEnumerable<Finding> CheckVersions(ClusterSurvey survey)
+    {
+        var versions = survey
+            .Reports.Where(report => report.ServerVersion is not null)
+            .ToLookup(report => report.ServerVersion, report => report.Name);
+        if (versions.Count > 1)
+        {
+            yield return FindingCatalog.VersionDrift.Warning(
+                "the version of PostgreSQL differs between the members",
+                string.Join("; ", versions.Select(version => $"{version.Key} on {string.Join(", ", version)}")),
+                "Finish the minor upgrade.",
+                survey.GetCommands(NodeName.None).Version()
+            );
         }
     }
 }

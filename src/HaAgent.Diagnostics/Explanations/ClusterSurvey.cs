@@ -1,12 +1,19 @@
 using System.Collections.Immutable;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Diagnostics.Explanations;
 
 /// <summary>A DCS snapshot, the settings in it, and the reports of its members.</summary>
-public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, ImmutableArray<MemberReport> Reports)
+public sealed record ClusterSurvey(
+    string Scope,
+    ClusterState Cluster,
+    HaSettings Settings,
+    ImmutableArray<MemberReport> Reports
+)
 {
     /// <summary>How long the other members' requests wait for the leader's response.</summary>
     private static readonly TimeSpan LeaderHeadStart = TimeSpan.FromMilliseconds(100);
@@ -18,6 +25,7 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
     /// the requests does not decide which standby appears to be ahead while the cluster takes writes.
     /// </remarks>
     public static async Task<ClusterSurvey> CollectAsync(
+        string scope,
         ClusterState cluster,
         HaSettings settings,
         Func<Member, Task<MemberReport>> fetch,
@@ -34,7 +42,20 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
         }
 
         requests.AddRange(cluster.Members.Where(member => member.Name != cluster.LeaderName).Select(fetch));
-        return new ClusterSurvey(cluster, settings, [.. await Task.WhenAll(requests)]);
+        return new ClusterSurvey(
+            scope,
+            cluster,
+            settings,
+            [.. (await Task.WhenAll(requests)).Select(RejectOtherCluster)]
+        );
+
+        MemberReport RejectOtherCluster(MemberReport report) =>
+            report.Document.GetText("patroni", "scope") is { } other && other.Trim('/') != scope.Trim('/')
+                ? MemberReport.Unreachable(
+                    report.Name,
+                    $"the cluster {PrintableText.Excerpt(other)} responds at its address"
+                )
+                : report;
     }
 
     /// <summary>Returns whether the leader reports the standby as stalled, and the standby is still behind.</summary>
@@ -59,7 +80,25 @@ public sealed record ClusterSurvey(ClusterState Cluster, HaSettings Settings, Im
     internal Lsn WalEnd =>
         LeaderPosition.IsKnown ? LeaderPosition : Names.Select(GetPosition).Append(Cluster.Status.Optime).Max();
 
-    internal MemberReport GetReport(NodeName name) =>
+    internal AdviceCommands GetCommands(NodeName member) => new(Scope, member);
+
+    /// <summary>Returns the members that have no key, but that other keys or retained slots still name.</summary>
+    /// <returns>The name of each, or the name of its slot if only that is known.</returns>
+    public IEnumerable<string> FindMissingMembers()
+    {
+        IEnumerable<string> named =
+        [
+            .. Cluster.Sync is { IsActive: true, IsUnreadable: false }
+                ? [Cluster.Sync.Leader.Value]
+                : Array.Empty<string>(),
+            .. Cluster.Sync.Voters,
+            .. Cluster.Failsafe?.Keys ?? [],
+            .. Cluster.Status.RetainSlots,
+        ];
+        return named.ExceptBy(Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName());
+    }
+
+    public MemberReport GetReport(NodeName name) =>
         Reports.FirstOrDefault(report => report.Name == name) ?? MemberReport.Unreachable(name, "it was not polled");
 
     /// <summary>Returns the bytes up to <see cref="WalEnd"/> that a member may lack; null without a position.</summary>

@@ -11,6 +11,7 @@ using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
@@ -140,20 +141,23 @@ public sealed class DryRun
         );
     }
 
-    /// <summary>Warns of the problems that the leader and its successors report, which clients may notice.</summary>
+    /// <summary>Warns of the findings about the cluster, the leader and its successors.</summary>
     /// <returns>A sentence to append to the summary, or an empty string.</returns>
     private string CheckProblems(ImmutableArray<NodeName> successors)
     {
-        // CheckLeader has described the fault of a leader that cannot hand over.
-        var involved = IsHandover ? successors.Insert(0, Leader) : successors;
-        var reports = involved.Select(_survey.GetReport).Where(report => report.Problem is not null).ToList();
-        foreach (var report in reports)
-        {
-            Warn($"{report.Name} reports a problem: {report.Problem}.");
-        }
+        var involved = successors.Add(Leader).Select(name => name.Value).ToList();
+        var problems = ClusterFindings
+            .Assess(_survey)
+            .Problems.Where(problem => problem.Findings.Any(IsRelevant))
+            .ToList();
+        problems.ForEach(problem => Warn($"{problem.Summary}."));
+        return problems.Count == 0 ? "" : " However, the cluster has a problem; see the warnings.";
 
-        var names = string.Join(" and ", reports.Select(report => report.Name));
-        return reports.Count == 0 ? "" : $" However, a problem is reported by {names}; see the warnings.";
+        // The other checks have decided on the candidates by the rules of this request, not those of a failure.
+        bool IsRelevant(Finding finding) =>
+            finding.IsFault
+            && finding.Kind != FindingCatalog.NoFailoverCandidate
+            && (finding.Member is null || involved.Contains(finding.Member));
     }
 
     private bool CheckLeader()
@@ -173,8 +177,7 @@ public sealed class DryRun
 
         if (!IsHandover)
         {
-            var fault = ClusterFindings.FindFault(report) ?? $"{Leader} reports no WAL position.";
-            return Warn($"{fault} The other checks assume that this leader has failed.");
+            return Warn($"{Leader} reports no WAL position. The other checks assume that this leader has failed.");
         }
 
         return report.IsPatroni
@@ -252,11 +255,6 @@ public sealed class DryRun
                 Pass(
                     $"{name} is eligible, and has {ConditionText.FormatBytes(_survey.GetLag(name) ?? 0)} left to receive."
                 );
-            }
-
-            if (_observations is null && ClusterFindings.FindReplayBacklog(report) is { } backlog)
-            {
-                Warn(backlog);
             }
         }
     }

@@ -3,6 +3,8 @@ using System.Text;
 using System.Text.Json;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
@@ -14,6 +16,9 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
 {
     /// <summary>How long to wait for a member. An election waits equally long.</summary>
     public static readonly TimeSpan Timeout = Candidates.PollTimeout;
+
+    /// <summary>The JSON key of <see cref="Findings"/>.</summary>
+    public const string FindingsKey = "findings";
 
     private const int MaxTextLength = 1000;
 
@@ -29,6 +34,9 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     public string? Rule { get; init; }
     public string? Reason { get; init; }
     public string? Problem { get; init; }
+
+    /// <summary>The results of the member's own checks; null if it has reported none that can be read.</summary>
+    public IReadOnlyList<Finding>? Findings { get; init; }
 
     /// <summary>Null if the member runs Patroni, or if its HA loop has not started yet.</summary>
     public LocalKnowledge? Knowledge { get; init; }
@@ -92,6 +100,7 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
             Reason = ReadText(extension, "reason"),
             Problem = ReadText(extension, "problem"),
             Knowledge = ReadKnowledge(root.GetField(LocalKnowledge.Key)),
+            Findings = JsonInput.Deserialize(root.GetField(FindingsKey).ToString(), DoctorJson.Default.FindingArray),
         };
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using HaAgent.Model.Findings;
 
 namespace HaAgent.Model.Doctor;
 
@@ -9,6 +10,7 @@ namespace HaAgent.Model.Doctor;
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true
 )]
+[JsonSerializable(typeof(Assessment))]
 [JsonSerializable(typeof(DiagnosisReply))]
 [JsonSerializable(typeof(SupportFile[]))]
 [JsonSerializable(typeof(SwitchoverBlockers))]

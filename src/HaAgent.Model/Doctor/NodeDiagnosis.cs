@@ -1,67 +1,33 @@
+using HaAgent.Model.Findings;
+
 namespace HaAgent.Model.Doctor;
 
 /// <summary>The response to <c>POST /diagnose</c>.</summary>
 /// <param name="ReceivedAt">The member's wall clock when the request arrived.</param>
 /// <param name="SentAt">The member's wall clock when the response was sent.</param>
-/// <param name="IsApiProtected">Whether a password, a client certificate or an allowlist restricts access.</param>
-/// <param name="ServedCertificateExpiry">When the loaded certificate of the API expires; null without TLS.</param>
+/// <param name="Leader">The leader in the member's current DCS snapshot: empty for none, null without one.</param>
+/// <param name="Findings">The results of running all of the member's checks.</param>
+/// <param name="Parameters">Null if PostgreSQL could not be queried.</param>
 public sealed record DiagnosisReply(
     DateTimeOffset ReceivedAt,
     DateTimeOffset SentAt,
-    bool IsApiProtected,
-    DateTimeOffset? ServedCertificateExpiry,
-    NodeDiagnosis Node
+    string? Leader,
+    Finding[] Findings,
+    ComparedParameters? Parameters
 )
 {
     /// <summary>The path in the REST API, without the leading slash.</summary>
     public const string Path = "diagnose";
 }
 
-/// <summary>What one member has measured for <c>haagentctl doctor</c>. It contains no secret and no verdict.</summary>
-/// <param name="Leader">The leader in the member's last DCS snapshot: empty for none, null without a snapshot.</param>
-/// <param name="Peers">The other members in that snapshot.</param>
-/// <param name="InvalidSettings">The names of the dynamic settings that the member ignores.</param>
-/// <param name="JournalFault">Why the event journal is incomplete or is not being saved; otherwise null.</param>
-/// <param name="Poolers">The poolers that this member would pause in a switchover.</param>
-public sealed record NodeDiagnosis(
-    string? Leader,
-    DcsLatency Dcs,
-    PeerDiagnosis[] Peers,
-    FencingState Fencing,
-    RewindSettings Rewind,
-    string[] InvalidSettings,
-    Measurement<ServerDiagnosis> Server,
-    Measurement<DiskUsage[]> Disks,
-    Measurement<CertificateFile[]> Certificates,
-    string? JournalFault,
-    PoolerDiagnosis[] Poolers
-);
+/// <summary>The parameters of a server, for the comparison with the other members.</summary>
+/// <param name="Values">The parameters that differ from PostgreSQL's defaults, with secrets masked.</param>
+/// <param name="RoleParameters">The parameters that the configuration sets differently for each role.</param>
+public sealed record ComparedParameters(ParameterSetting[] Values, string[] RoleParameters);
 
 /// <summary>A measured value, or the reason why there is none.</summary>
 public sealed record Measurement<T>(T? Value, string? Error)
     where T : class;
-
-/// <summary>The duration of a linearizable read of the DCS, and the limits that apply to it.</summary>
-/// <param name="Seconds">The median of up to three reads; null if a read failed.</param>
-/// <param name="RenewalMarginSeconds">By how much a renewal can be delayed before a primary is fenced.</param>
-/// <param name="DnsProblems">The recent lookups of this member that were slow or have failed.</param>
-public sealed record DcsLatency(
-    double? Seconds,
-    string? Error,
-    double TtlSeconds,
-    double RenewalMarginSeconds,
-    string[]? DnsProblems = null
-);
-
-/// <summary>The outcome of the connections from one member to another.</summary>
-/// <param name="ApiError">Why the other member's REST API did not respond; null if it did.</param>
-public sealed record PeerDiagnosis(
-    string Name,
-    string? ApiUrl,
-    string? ApiError,
-    LoginResult Replication,
-    LoginResult Rewind
-);
 
 /// <summary>The outcome of a login to another member's PostgreSQL server.</summary>
 /// <param name="Error">The error message; null if the login worked.</param>
@@ -100,15 +66,6 @@ public sealed record PoolerDiagnosis(
 /// <summary>A database of a pooler.</summary>
 /// <param name="Server">The <c>HOST:PORT</c> to which the pooler connects.</param>
 public sealed record PoolerDatabase(string Name, string Server, bool IsPaused);
-
-/// <summary>The state of the mechanisms that fence a primary whose agent hangs.</summary>
-/// <param name="WatchdogMode">The value of <c>watchdog.mode</c>; null if there is no <c>watchdog</c> section.</param>
-/// <param name="WatchdogError">Why the device is not used; null if it is usable.</param>
-public sealed record FencingState(bool IsGuardOff, bool IsGuardMissing, string? WatchdogMode, string? WatchdogError);
-
-/// <summary>The settings that decide how a diverged member rejoins.</summary>
-/// <param name="ReplacesDivergedData">The value of <c>remove_data_directory_on_diverged_timelines</c>.</param>
-public sealed record RewindSettings(bool UsePgRewind, bool ReplacesDivergedData);
 
 /// <summary>What the local PostgreSQL server has reported.</summary>
 /// <param name="RewindObstacle">Why pg_rewind could not run on this server; null if it could.</param>

@@ -121,6 +121,9 @@ public sealed record HaSettings
     /// </summary>
     public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
 
+    /// <summary>The IDs of the findings that the operator has silenced.</summary>
+    public ImmutableArray<string> SilencedFindings { get; init; } = [];
+
     /// <summary>This member's tags, from the local configuration.</summary>
     public Tags Tags { get; init; } = Tags.None;
 

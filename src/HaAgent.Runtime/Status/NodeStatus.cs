@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -136,6 +137,9 @@ public sealed record NodeStatus
 
     /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>The findings that follow from the view of the HA loop.</summary>
+    public ImmutableArray<Finding> Findings { get; init; } = [];
 
     /// <summary>
     /// Why the configured failover profile or short timing is not in force; null if it is, or if none is configured.

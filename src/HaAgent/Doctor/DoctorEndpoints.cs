@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Doctor;
-using HaAgent.Model.Formats;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
@@ -14,7 +13,7 @@ namespace HaAgent.Doctor;
 /// <summary>Collects what <c>haagentctl doctor</c> needs from this member. Each method ends within seconds.</summary>
 internal interface IDoctorSource
 {
-    Task<NodeDiagnosis> DiagnoseAsync(NodeStatus status);
+    Task<DiagnosisReply> DiagnoseAsync(NodeStatus status);
 
     Task<SupportFile[]> ReadSupportFilesAsync();
 
@@ -35,7 +34,7 @@ internal sealed class DoctorEndpoints : IRestEndpoints
 
     private readonly StatusCache _status;
     private readonly TimeProvider _clock;
-    private readonly CoalescedQuery<NodeDiagnosis> _diagnosis;
+    private readonly CoalescedQuery<DiagnosisReply> _diagnosis;
     private readonly CoalescedQuery<byte[]> _files;
     private readonly CoalescedQuery<SwitchoverBlockers> _blockers;
     private int _clientCount;
@@ -60,7 +59,7 @@ internal sealed class DoctorEndpoints : IRestEndpoints
         routes
             .MapPost("/" + DiagnosisReply.Path, DiagnoseAsync)
             .WithMetadata(AccessLevel.Monitoring)
-            .DescribeJson("The measurements for haagentctl doctor");
+            .DescribeJson("The findings of all checks, run now");
         routes.MapPost("/" + SupportFile.Path, GetSupportFilesAsync).DescribeJson("The redacted settings and logs");
         routes.MapPost("/" + SwitchoverBlockers.Path, GetBlockersAsync).DescribeJson("What would delay a switchover");
     }
@@ -71,20 +70,12 @@ internal sealed class DoctorEndpoints : IRestEndpoints
     private async Task<HttpReply> DiagnoseAsync(HttpRequest request)
     {
         var receivedAt = _clock.GetUtcNow();
-        var (access, tls) = (AccessRules.For(request), request.GetSession().Tls);
-        var mayReadErrors = await MayReadFilesAsync(request);
-        return await RespondAsync(request, _diagnosis, node =>
+        var mayReadDetails = await MayReadFilesAsync(request);
+        return await RespondAsync(request, _diagnosis, shared =>
         {
-            var reply = JsonSerializer.SerializeToNode(
-                new DiagnosisReply(receivedAt, _clock.GetUtcNow(), access.IsProtected, tls.Current?.NotAfter, node),
-                DoctorJson.Default.DiagnosisReply
-            );
-            if (!mayReadErrors)
-            {
-                ClassifyErrors(reply);
-            }
-
-            return Encoding.UTF8.GetBytes(reply!.ToJsonString()); // Only null is serialized as null.
+            var findings = shared.Findings.Select(finding => mayReadDetails ? finding : finding with { Detail = null });
+            var reply = shared with { ReceivedAt = receivedAt, SentAt = _clock.GetUtcNow(), Findings = [.. findings] };
+            return JsonSerializer.SerializeToUtf8Bytes(reply, DoctorJson.Default.DiagnosisReply);
         });
     }
 
@@ -103,20 +94,6 @@ internal sealed class DoctorEndpoints : IRestEndpoints
                 DoctorJson.Default.SwitchoverBlockers
             )
         );
-    }
-
-    /// <summary>Replaces the value of each property named <c>error</c>, which may quote a server.</summary>
-    private static void ClassifyErrors(JsonNode? node)
-    {
-        if (node is JsonObject && node["error"] is { } error)
-        {
-            node["error"] = FailureCause.Classify((string?)error);
-        }
-
-        foreach (var child in (node as JsonObject)?.Select(pair => pair.Value) ?? node as JsonArray ?? [])
-        {
-            ClassifyErrors(child);
-        }
     }
 
     private async ValueTask<HttpReply> RespondAsync<T>(

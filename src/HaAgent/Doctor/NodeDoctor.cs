@@ -1,37 +1,19 @@
+using HaAgent.Checks;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.State.Election;
-using HaAgent.Core.State.Lease;
 using HaAgent.Features;
-using HaAgent.Guarding;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
-using HaAgent.Model.Values;
-using HaAgent.Net;
 using HaAgent.ProcessOptions;
 using HaAgent.Routing.PgBouncer;
-using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Doctor;
 
-/// <summary>
-/// Takes the measurements of <c>haagentctl doctor</c> that only this node can take. It does nothing until it is asked,
-/// and never involves the HA loop.
-/// </summary>
-internal sealed class NodeDoctor(
-    FeatureContext agent,
-    IPeers members,
-    LeaseGuard leaseGuard,
-    PgBouncerService? pgBouncer = null
-) : IDoctorSource
+/// <summary>Serves the requests of <c>haagentctl doctor</c> and of dry runs. Never involves the HA loop.</summary>
+internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBouncerService? pgBouncer = null)
+    : IDoctorSource
 {
-    private const int DcsReads = 3;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
-
-    private readonly BlockingProbe<ServerDiagnosis> _server = new(agent.Clock);
-    private readonly BlockingProbe<DiskUsage[]> _disks = new(agent.Clock);
-    private readonly BlockingProbe<CertificateFile[]> _certificates = new(agent.Clock);
+    private readonly BlockingProbe<Measurement<ServerDiagnosis>> _server = new(agent.Clock);
     private readonly BlockingProbe<SupportFile[]> _files = new(agent.Clock);
     private volatile AgentOptions? _reloadedOptions;
 
@@ -39,34 +21,17 @@ internal sealed class NodeDoctor(
 
     public void ApplyOptions(AgentOptions reloaded) => _reloadedOptions = reloaded;
 
-    public async Task<NodeDiagnosis> DiagnoseAsync(NodeStatus status)
+    public async Task<DiagnosisReply> DiagnoseAsync(NodeStatus status)
     {
-        var postgres = agent.Postgres.Doctor;
-        var others = status.LastCluster?.Members.Where(member => member.Name != status.Name) ?? [];
-        var dcs = MeasureDcsAsync(status);
-        var server = _server.RunAsync(postgres.QueryServerAsync);
-        var disks = _disks.RunAsync(postgres.Files.MeasureDisks);
-        var certificates = _certificates.RunAsync(ReadCertificatesAsync);
-        var peers = Task.WhenAll(others.Select(DiagnosePeerAsync));
-        var poolers = pgBouncer?.DiagnoseAsync(status) ?? Task.FromResult<PoolerDiagnosis[]>([]);
-        return new NodeDiagnosis(
-            status.LastCluster?.LeaderName.Value,
-            await dcs,
-            await peers,
-            GetFencingState(),
-            new RewindSettings(status.Settings.UsePgRewind, status.Settings.RemoveDataDirectoryOnDivergedTimelines),
-            [.. status.Settings.InvalidSettings.Select(setting => setting.Key)],
-            await server,
-            await disks,
-            await certificates,
-            agent.Events.Journal.Fault,
-            await poolers
-        );
+        var (startedAt, findings) = (agent.Clock.GetUtcNow(), checks.RunAllAsync());
+        var server = (await _server.RunAsync(agent.Postgres.Doctor.QueryServerAsync)).Value?.Value;
+        var parameters = server is null ? null : new ComparedParameters(server.Parameters, server.RoleParameters);
+        return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters);
     }
 
     public async Task<SupportFile[]> ReadSupportFilesAsync()
     {
-        var files = await _files.RunAsync(ReadSupportFiles);
+        var files = await _files.RunAsync(() => Task.FromResult(ReadSupportFiles()));
         return files.Value ?? [new SupportFile("the settings and logs", Content: null, files.Error)];
     }
 
@@ -74,81 +39,6 @@ internal sealed class NodeDoctor(
         status.LastCluster?.LeaderName == status.Name
             ? new([], await (pgBouncer?.RehearsePauseAsync(status) ?? Task.FromResult<PauseProblem[]>([])))
             : new(await Task.Run(agent.Postgres.Doctor.FindReplayBlockersAsync), []);
-
-    private async Task<DcsLatency> MeasureDcsAsync(NodeStatus status)
-    {
-        var limits = new DcsLatency(
-            Seconds: null,
-            Error: null,
-            status.Settings.Ttl.TotalSeconds,
-            LeaseTimes.GetRenewalMargin(status.LeaseTiming).TotalSeconds,
-            [.. HostResolver.Shared.Problems]
-        );
-        var durations = new List<TimeSpan>();
-        var lastStart = Instant.Now(agent.Clock) + (Timeout / 2);
-        while (
-            durations.Count < DcsReads
-            && Instant.Now(agent.Clock) is var start
-            && (start < lastStart || durations.Count == 0)
-        )
-        {
-            if (await agent.Dcs.ReadFreshAsync(start + Timeout, CancellationToken.None) is not DcsReading.Available)
-            {
-                return limits with { Error = agent.Dcs.LastFailure };
-            }
-
-            durations.Add(Instant.Now(agent.Clock) - start);
-        }
-
-        return limits with
-        {
-            Seconds = durations.Order().ElementAt((durations.Count - 1) / 2).TotalSeconds,
-        };
-    }
-
-    private async Task<PeerDiagnosis> DiagnosePeerAsync(Member member)
-    {
-        var replication = agent.Postgres.Doctor.TestReplicationLoginAsync(member);
-        var rewind = agent.Postgres.Doctor.TestRewindLoginAsync(member);
-        var readings = await members.PollAsync(
-            [new PeerAddress(member.Name, member.ApiUrl ?? "")],
-            Timeout,
-            CancellationToken.None
-        );
-        var error = (readings[0].Response as PeerResponse.Unreachable)?.Failure switch
-        {
-            PeerFailure.Refused => "the connection is refused",
-            PeerFailure.TimedOut => "there is no valid response",
-            PeerFailure.TlsFailed => "the TLS handshake fails",
-            _ => null,
-        };
-        return new PeerDiagnosis(member.Name.Value, member.ApiUrl, error, await replication, await rewind);
-    }
-
-    private FencingState GetFencingState()
-    {
-        var guard = leaseGuard.Latest;
-        var mode = Options.Watchdog.Mode;
-        return new FencingState(
-            guard.IsOff,
-            IsGuardMissing: guard.MissingSince is not null,
-            Options.Local.GetSection("watchdog") is null ? null : mode.ToString().ToLowerInvariant(),
-            mode == WatchdogMode.Off ? "watchdog.mode is off" : leaseGuard.Watchdog.DeviceError
-        );
-    }
-
-    private async Task<Measurement<CertificateFile[]>> ReadCertificatesAsync()
-    {
-        var postgres = agent.Postgres.Doctor;
-        var files = CertificateFiles
-            .Find(Options.Local.Root)
-            .Concat(postgres.Files.FindCertificates())
-            .Select(CertificateFiles.Read)
-            .ToList();
-        var usesTls = files.Exists(file => file.Setting == CertificateFiles.ServerSetting);
-        var served = usesTls ? await postgres.GetServedCertificateExpiryAsync() : null;
-        return new([.. files.Select(file => CertificateFiles.WithServedExpiry(file, served))], Error: null);
-    }
 
     private SupportFile[] ReadSupportFiles()
     {

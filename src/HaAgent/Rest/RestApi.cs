@@ -186,7 +186,13 @@ internal sealed class RestApi : IAsyncDisposable
             new ScopedMemberName(_dependencies.Scope, _dependencies.Name),
             statusCache,
             dcs,
-            new FreshStatusProvider(statusCache, _dependencies.Postgres, clock, cancellationToken),
+            new FreshStatusProvider(
+                statusCache,
+                _dependencies.Postgres,
+                _dependencies.GetFindingsAsync,
+                clock,
+                cancellationToken
+            ),
             new CoalescedQuery<ClusterState>(ReadDcsAsync, () => statusCache.RetryTimeout, clock, cancellationToken),
             GetProcessStatistics
         );

@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using static HaAgent.Core.Tests.Explanations.SurveyBuilder;
 
@@ -18,7 +19,7 @@ public class ClusterExplainerTests
         var explanation = ClusterExplainer.Explain(Healthy());
         Assert.Equal(["b", "c"], explanation.Successors);
         Assert.Equal((0, false), (explanation.BytesAtRisk, explanation.AreCommitsProtected));
-        Assert.Empty(explanation.Findings);
+        Assert.Empty(explanation.Health.Findings);
     }
 
     [Fact]
@@ -156,11 +157,13 @@ public class ClusterExplainerTests
             lagging.WithTags("b", Tags.None with { NoStream = true }),
             Healthy(WithMode(Given.Primary(), mode).InStandbyCluster()).Behind("b", 100),
         ];
-        Assert.All(intended, survey => Assert.Empty(ClusterExplainer.FindFaultyCandidates(survey)));
+        Assert.All(intended, survey => Assert.Empty(FindFaultyCandidates(survey)));
 
         var faulty = healthy.WithKnowledgeOf(Given.Replica("b").WithoutWatchdog());
-        var (name, cause) = Assert.Single(ClusterExplainer.FindFaultyCandidates(faulty));
-        Assert.Equal(("b", "watchdog"), (name.Value, cause.Condition));
+        Assert.Matches(@"\[b\]: .*watchdog", Assert.Single(FindFaultyCandidates(faulty)).ToString());
+
+        static IEnumerable<Finding> FindFaultyCandidates(ClusterSurvey survey) =>
+            ClusterFindings.Find(survey).Where(finding => finding.Kind == FindingCatalog.NotCandidate);
     }
 
     [Theory]
@@ -174,12 +177,12 @@ public class ClusterExplainerTests
     {
         var replica = Healthy().Reports[1] with { Role = "replica" };
         var summary = ClusterExplainer
-            .ExplainWithoutDcs("", [replica with { Role = role, State = state }, replica])
+            .ExplainWithoutDcs("demo", "", [replica with { Role = role, State = state }, replica])
             .Summary;
         Assert.Equal(isSaid, summary.EndsWith("accepts no writes.", StringComparison.Ordinal));
         Assert.EndsWith(
             "unknown.",
-            ClusterExplainer.ExplainWithoutDcs("", [replica]).Summary,
+            ClusterExplainer.ExplainWithoutDcs("demo", "", [replica]).Summary,
             StringComparison.Ordinal
         );
     }
@@ -188,7 +191,7 @@ public class ClusterExplainerTests
     public void NamesRunningPrimary_WhenDcsIsUnavailable() =>
         Assert.Equal(
             "The DCS is unavailable, so the leader is unknown. a runs as primary.",
-            ClusterExplainer.ExplainWithoutDcs("", Healthy().Reports).Summary
+            ClusterExplainer.ExplainWithoutDcs("demo", "", Healthy().Reports).Summary
         );
 
     [Fact]
@@ -207,8 +210,8 @@ public class ClusterExplainerTests
     {
         var survey = Healthy().Behind("b", 100).WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
         Assert.Equal(
-            ["b has a hung WAL receiver, and is 100 bytes behind."],
-            ClusterExplainer.Explain(survey).Findings
+            ["wal_receiver_hung [b]: the WAL receiver hangs (100 bytes behind)"],
+            ClusterExplainer.Explain(survey).Health.Problems.Select(problem => problem.Summary)
         );
     }
 
@@ -223,14 +226,13 @@ public class ClusterExplainerTests
                     Status = cluster.Status with { RetainSlots = ["a", "b", "c", "d"] },
                 }
             );
-        var survey = Healthy(given).Down("b").WithKnowledgeOf(Given.Replica("c").WithDcsUnavailable());
+        var survey = Healthy(given).Down("b");
         Assert.Equal(
             [
-                "b does not respond: Connection refused.",
-                "c cannot reach the DCS.",
-                "The member with the slot d has no member key: its agent is down or cannot reach the DCS.",
+                "member_unreachable [b]: the agent does not respond (Connection refused)",
+                "member_missing [d]: the agent is down or cannot reach the DCS (its member key is gone)",
             ],
-            ClusterExplainer.Explain(survey).Findings
+            ClusterExplainer.Explain(survey).Health.Problems.Select(problem => problem.Summary)
         );
     }
 

@@ -30,8 +30,9 @@ internal static class SurveyBuilder
         )
         {
             State = "running",
+            Findings = [],
         });
-        return new ClusterSurvey(view.Cluster, view.Settings, [.. reports]);
+        return new ClusterSurvey(view.Scope, view.Cluster, view.Settings, [.. reports]);
     }
 
     public static ClusterSurvey WithReport(

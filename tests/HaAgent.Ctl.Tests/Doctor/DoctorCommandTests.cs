@@ -1,13 +1,8 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Ctl.Doctor.Checks;
-using HaAgent.Ctl.Doctor.Gathering;
 using HaAgent.Ctl.Tests.Doubles;
-using HaAgent.Dcs.Contracts;
-using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 
@@ -16,69 +11,79 @@ namespace HaAgent.Ctl.Tests.Doctor;
 /// <summary>Tests a cluster in which <c>n0</c> is a healthy leader, and the responses of <c>n1</c> vary.</summary>
 public class DoctorCommandTests
 {
-    private static readonly ServerDiagnosis Server = new(
-        false,
-        null,
-        1 << 30,
-        [],
-        new(false, false, null, 0, 0),
-        [],
-        [],
-        [],
-        []
-    );
-
-    private readonly FakeClusterDcs _dcs = new() { ["initialize"] = "1", ["leader"] = "n0" };
-
-    private (int Code, string Body) _replicaPosition = Position("replica");
+    private readonly FakeClusterDcs _dcs = new() { ["initialize"] = "7000000000000000001", ["leader"] = "n0" };
+    private readonly JsonObject _leader = Status("n0", "primary", "location");
+    private readonly JsonObject _replica = Status("n1", "replica", "received_location");
+    private (int Code, string Body) _diagnosis = Diagnosis();
 
     [Fact]
-    public async Task ExitsWith0AndReportsEachCheck_WhenAllIsWell()
+    public async Task AnswersTheFourQuestions_WhenAllIsWell()
     {
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
+        var result = await RunAsync();
 
-        Assert.Equal((0, ""), (result.ExitCode, string.Join('\n', result.Problems)));
-        Assert.Equal(DoctorChecks.Names, result.Findings.Select(line => line.Split(' ')[1]).Distinct());
+        Assert.Equal(0, result.ExitCode);
+        Assert.Matches(
+            """
+            OK: no problem was found in the cluster batman
+            Applications can write  yes      n0 runs as primary
+            A failover would work   yes      n1 would take over and could lose the latest commits .*
+            Data can be restored    yes      WAL is archived
+            Access is protected     yes      the API needs a password
+            """,
+            result.Out
+        );
     }
 
     [Theory]
     [InlineData(401, "not authenticated", "access is denied (not authenticated)")]
     [InlineData(501, "", "HTTP status 501 ()")]
-    [InlineData(200, """{"node": {"peers": [null]}}""", "the member's diagnosis is unreadable")]
-    [InlineData(200, "{}", "the member's diagnosis is unreadable")]
-    public async Task ShowsNoMeasurementAsOk_WhenTheDiagnosisIsMissing(int code, string body, string reason)
+    [InlineData(200, """{"findings": [null]}""", "the response is unreadable")]
+    [InlineData(200, "{}", "the response is unreadable")]
+    public async Task IsUnknown_WhenTheDiagnosisIsMissing(int code, string body, string reason)
     {
-        var result = await RunJsonAsync(Status("n1"), (code, body));
+        _diagnosis = (code, body);
+
+        var result = await RunJsonAsync();
 
         Assert.Equal(3, result.ExitCode);
-        Assert.Contains($"unknown disk_space n1: not checked: {reason}", result.Findings);
         Assert.Equal(
-            ["members"],
-            result
-                .Findings.Select(line => line.Split(' '))
-                .Where(line => line is ["ok", _, "n1:", ..])
-                .Select(line => line[1])
+            [$"unknown not_checked n1: the member has not run its checks on request ({reason})"],
+            result.Problems
         );
     }
 
     [Fact]
     public async Task UsesTheStatusOfAPatroniMember_AndSaysWhatIsMissing()
     {
-        var status = JsonNode.Parse(Status("n1").Body)!.AsObject();
-        status.Remove("haagent");
-        status["pending_restart"] = true;
+        _replica.Remove("haagent");
+        _replica.Remove("findings");
+        _replica["pending_restart"] = true;
 
-        var result = await RunAsync([(200, status.ToJsonString())]);
-
-        Assert.Equal(1, result.ExitCode);
-        Assert.StartsWith(
-            "WARNING: pending_restart [n1]: a restart is pending for a parameter (1 warning, ",
-            result.Out,
-            Ordinal
+        Assert.Equal(
+            [
+                "warning pending_restart n1: a restart is pending for a parameter",
+                "unknown not_checked n1: the member runs Patroni, so only its status is checked",
+            ],
+            (await RunJsonAsync()).Problems
         );
-        Assert.Matches(
-            @"\nUNKNOWN   dcs_latency, disk_space, [a-z_, ]+ \[n1\]: not checked: the member runs Patroni\n +Check this",
-            result.Out
+    }
+
+    [Theory]
+    [InlineData("max_connections", "50", "leader")]
+    [InlineData("max_connections", "200", "replica")]
+    [InlineData("shared_buffers", "50", "replica")]
+    public async Task AdvisesTheOrderOfRestarts(string parameter, string value, string firstRole)
+    {
+        foreach (var status in new[] { _leader, _replica })
+        {
+            var change = new JsonObject { ["old_value"] = "100", ["new_value"] = value };
+            status["pending_restart"] = true;
+            status["pending_restart_reason"] = new JsonObject { [parameter] = change };
+        }
+
+        Assert.Equal(
+            $"haagentctl restart batman --pending --role {firstRole}",
+            (await RunJsonAsync()).GetCommand("pending_restart")
         );
     }
 
@@ -86,266 +91,83 @@ public class DoctorCommandTests
     public async Task ReportsTheWorstFindingFirst()
     {
         _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
-        _dcs.Survey = new(
-            DcsAvailability.Available,
-            [
-                new("a:1", true, "3.5.1") { Advisory = new("loses data", "3.5.13", IsCritical: true) },
-                new("b:1", false, null),
-                new("c:1", true, "3.6.5"),
-            ]
-        );
+        _diagnosis = Diagnosis(leader: "n1");
 
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Leader = "n1" }));
+        var result = await RunJsonAsync();
 
         Assert.Equal(2, result.ExitCode);
-        Assert.Equal(
-            [
-                "critical leader n1: the member sees n1 as the leader, but the DCS shows n0 as the leader",
-                "critical dcs_version *: etcd 3.5.1 at a:1 loses data",
-                "warning dcs_quorum *: etcd has a quorum, but 1 of 3 servers are down or unreachable: b:1",
-                "warning members *: the members with these slots are down or cannot reach the DCS: gone",
-                "unknown dcs_version *: not checked: the version of etcd at b:1 is unknown",
-            ],
-            result.Problems
-        );
+        Assert.Equal(["critical leader_mismatch n1", "warning member_missing gone"], GetSubjects(result));
     }
 
     [Fact]
-    public async Task ReportsCurrentFaultBeforeWarningAboutSetup()
-    {
-        _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
-        _dcs.Survey = new(DcsAvailability.Available, [new("a:1", true, "3.6.5")]);
-
-        var result = await RunAsync([Status("n1"), Diagnosis("n0")]);
-
-        Assert.StartsWith("WARNING: members: the members with these slots are down", result.Out, Ordinal);
-        Assert.Contains("etcd has only 1 server", result.Out, Ordinal);
-    }
-
-    [Fact]
-    public async Task ReportsAnArchiverThatHangs_AndASlotThatFillsTheDisk()
-    {
-        var server = Server with
-        {
-            Archiver = new(true, true, null, 9, 300),
-            Slots = [new("cdc", true, false, 60L << 30)],
-        };
-
-        var result = await RunJsonAsync(
-            Status("n1"),
-            Diagnosis("n0", node => node with { Server = new(server, null) })
-        );
-
-        Assert.Equal(
-            [
-                "critical archiving n1: no file has been archived for 300 s; WAL files waiting: 9",
-                "critical slots n1: the active slot cdc retains 60 GB of WAL, and 50 GB are free",
-            ],
-            result.Problems
-        );
-    }
-
-    [Fact]
-    public async Task ReportsAMissingGuard_AndALostSlot()
-    {
-        var server = Server with { Slots = [new("cdc", IsActive: false, IsLost: true, RetainedBytes: 0)] };
-        var fencing = new FencingState(IsGuardOff: false, IsGuardMissing: true, null, null);
-
-        var result = await RunJsonAsync(
-            Status("n1"),
-            Diagnosis("n0", node => node with { Server = new(server, null), Fencing = fencing })
-        );
-
-        Assert.Equal(
-            [
-                "critical fencing n1: the lease guard is not running, so this member cannot be the leader",
-                "warning slots n1: the slot cdc has lost WAL that its consumer needs",
-            ],
-            result.Problems
-        );
-    }
-
-    [Fact]
-    public async Task ReportsAReplicaThatCannotBePromoted()
+    public async Task ReportsTheCauseBeforeItsSymptoms()
     {
         _dcs["status"] = """{"optime": 67108960}""";
-        _replicaPosition = Position("replica", 60_000_000);
+        _replica["xlog"]!["received_location"] = 60_000_000;
 
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
-
-        Assert.Collection(
-            result.Problems,
-            line => Assert.Matches("^critical failover .: no member .* n0 failed .n1: replication lag: 7108960 ", line),
-            line => Assert.Matches("^warning failover n1: the member cannot be promoted: replication lag", line)
+        Assert.Equal(
+            ["warning replication_lag n1", "critical no_failover_candidate *", "warning not_candidate n1"],
+            GetSubjects(await RunJsonAsync())
         );
     }
 
     [Fact]
     public async Task KeepsTheCauseInTheFirstLine_WhenThereIsNoSuccessor()
     {
-        var stopped = (200, Status("n1").Body.Replace("running", "stopped", Ordinal));
-        _replicaPosition = (503, """{"state": "stopped"}""");
+        _replica["state"] = "stopped";
+        _replica.Remove("xlog");
 
-        var result = await RunAsync([stopped, Diagnosis("n0")]);
-
-        Assert.Matches("^CRITICAL: failover: .*n1: the state of PostgreSQL is \"stopped\"", result.Out);
-    }
-
-    [Fact]
-    public async Task ReportsAHungWalReceiver()
-    {
-        var status = Status("n1").Body.Replace("{}", """{"wal_receiver_hung": true}""", Ordinal);
-
-        var result = await RunAsync([(200, status), Diagnosis("n0")]);
-
-        Assert.StartsWith("WARNING: members [n1]: the WAL receiver hangs", result.Out, Ordinal);
+        Assert.StartsWith("CRITICAL: server_down [n1]: PostgreSQL is not running", (await RunAsync()).Out, Ordinal);
     }
 
     [Theory]
-    [InlineData("""["n0"]""", "^WARNING: members: the cluster has only one member")]
-    [InlineData("""["n0", "n1"]""", "^CRITICAL: failover: .*all other members are down")]
+    [InlineData("""["n0"]""", "^WARNING: single_member")]
+    [InlineData("""["n0", "n1"]""", "^CRITICAL: member_missing .n1")]
     public async Task DistinguishesLostReplicasFromASingleNodeCluster(string slots, string expected)
     {
-        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1", node => node with { Peers = [] }));
-        leader.ResponsesByPath["/why"] = Position("primary");
+        await using var leader = StartMember(_leader, Diagnosis());
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["status"] = $$"""{"retain_slots": {{slots}}}""";
 
         var result = await new InProcessCtl(_dcs) { Clock = new NoTimeoutClock() }.RunAsync("doctor", "batman");
 
         Assert.Matches(expected, result.Out);
+        Assert.Matches("A failover would work +no ", result.Out);
     }
 
-    [Fact]
-    public async Task ReportsAPauseOnlyOnce()
+    [Theory]
+    [InlineData("name", "the member other responds")]
+    [InlineData("scope", "the cluster other responds")]
+    public async Task ReportsAnAddressThatLeadsElsewhere(string key, string expected)
     {
-        _dcs["config"] = """{"pause": true}""";
+        _replica["patroni"]![key] = "other";
 
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0"));
-
-        Assert.Equal(["warning members *: the cluster is paused, so it does not fail over"], result.Problems);
+        Assert.Matches($"^warning member_unreachable n1: .*{expected}", (await RunJsonAsync()).ToString());
     }
-
-    [Fact]
-    public void ReportsThatWritesHaveStopped_WhenNoMemberIsPrimaryWithoutTheDcs()
-    {
-        var replica = new MemberEvidence(new() { Name = new("n1") }, MemberReport.Parse(new("n1"), Status("n1").Body));
-        var evidence = new ClusterEvidence(default, "etcd", _dcs.Survey, null, "down", [replica, replica], false);
-
-        Assert.Equal(
-            "no member runs as primary, so the cluster accepts no writes",
-            MemberChecks.CheckLeader(evidence).First().Message
-        );
-    }
-
-    [Fact]
-    public async Task NamesDeniedAccessBeforeWarnings()
-    {
-        _dcs["status"] = """{"retain_slots": ["gone"]}""";
-        _dcs["config"] = """{"pause": true}""";
-
-        var result = await RunAsync([Status("n1"), (401, "no")]);
-
-        Assert.StartsWith(
-            "WARNING: most checks [n1]: not checked: access is denied (no) (2 warnings, ",
-            result.Out,
-            Ordinal
-        );
-    }
-
-    [Fact]
-    public async Task ReportsAFaultOfTheEventJournal()
-    {
-        var diagnosis = Diagnosis("n0", node => node with { JournalFault = "/events cannot be written" });
-
-        var result = await RunJsonAsync(Status("n1"), diagnosis);
-
-        Assert.Equal(["warning event_journal n1: /events cannot be written"], result.Problems);
-    }
-
-    [Fact]
-    public async Task ReportsEachPoolerThatWouldNotServeTheLeader()
-    {
-        var app = new PoolerDatabase("app", "n0:5432", IsPaused: false);
-        var healthy = new PoolerDiagnosis("p:1", null, "n0:5432", [app, new("app_ro", "n1:5432", true)], []);
-        PoolerDiagnosis[] poolers =
-        [
-            healthy,
-            new("p:2", "PgBouncer at p:2 does not respond", "n0:5432", [], []),
-            new("p:3", null, "n0:5432", [app with { Server = "n1:5432" }], []),
-            new("p:4", null, "n0:5432", [app with { IsPaused = true }], ["server_login_retry is too long"]),
-            new("p:5", null, "n0:5432", [], []),
-            healthy with
-            {
-                LeaderAddress = null,
-            },
-        ];
-
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Poolers = poolers }));
-
-        Assert.Equal(
-            [
-                "warning poolers n1: PgBouncer at p:2 does not respond",
-                "warning poolers n1: no database of PgBouncer at p:3 points to the leader at n0:5432: app points to n1:5432",
-                "warning poolers n1: PgBouncer at p:4 has paused databases: app",
-                "warning poolers n1: server_login_retry is too long",
-                "unknown poolers n1: not checked: PgBouncer at p:5 shows no database that could follow the leader",
-                "unknown poolers n1: not checked: the leader has just changed, or the member knows no leader that accepts writes",
-            ],
-            result.Problems
-        );
-    }
-
-    [Fact]
-    public async Task ReportsAnAddressThatLeadsToAnotherMember() =>
-        Assert.Matches(
-            @"warning members n1: \S+ leads to the member n0 of",
-            (await RunJsonAsync(Status("n0"))).ToString()
-        );
 
     [Fact]
     public async Task DoesNotBlameAMember_WhenTheLeaderChangesMeanwhile()
     {
         _dcs.QueueChangeBeforeRead(_ => { });
         _dcs.QueueChangeBeforeRead(dcs => dcs["leader"] = "n1");
+        _diagnosis = Diagnosis(leader: "n1");
 
-        var result = await RunJsonAsync(Status("n1"), Diagnosis("n0", node => node with { Leader = "n1" }));
-
-        Assert.Equal(["unknown leader *: not checked: the leader changed while the checks ran"], result.Problems);
+        Assert.Equal(
+            ["unknown not_checked *: the leader changed while the checks ran"],
+            (await RunJsonAsync()).Problems
+        );
     }
 
     [Fact]
-    public async Task WaitsOnlyOnce_WhenAMemberHangs()
+    public async Task SilencingClearsTheStatus_ButNotTheAnswer()
     {
-        using var hung = new TcpListener(IPAddress.Loopback, 0);
-        hung.Start();
-        _dcs["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", $"http://{hung.LocalEndpoint}");
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        _dcs["config"] = """{"pause": true}""";
 
-        var run = RunJsonAsync(Status("n1"), Diagnosis("n0"));
+        var result = await RunAsync("--skip", "paused");
 
-        // The requests for /patroni and /why both arrive before either of them times out.
-        using var first = await hung.AcceptSocketAsync(deadline.Token);
-        using var second = await hung.AcceptSocketAsync(deadline.Token);
-
-        // The client would discard a connection that has a response before the request, and open a third one.
-        await first.ReceiveAsync(new byte[4096], deadline.Token);
-        await second.ReceiveAsync(new byte[4096], deadline.Token);
-        var response = "HTTP/1.1 500 x\r\nContent-Length: 0\r\n\r\n"u8.ToArray();
-        await first.SendAsync(response, deadline.Token);
-        await second.SendAsync(response, deadline.Token);
-        Assert.Contains("members n2: the agent does not respond: HTTP status 500", (await run).ToString(), Ordinal);
-    }
-
-    [Fact]
-    public async Task NamesASkippedCheck_AndIgnoresItsFindings()
-    {
-        _dcs.Survey = _dcs.Survey with { Alarms = ["NOSPACE"] };
-
-        var result = await RunAsync([Status("n1"), Diagnosis("n0")], "--skip", "dcs_quorum");
-
+        Assert.Equal(["warning paused *"], GetSubjects(await RunJsonAsync()));
         Assert.Equal(0, result.ExitCode);
-        Assert.Matches(@"\AOK: cluster batman \([0-9]+ ok; skipped: dcs_quorum\)\n", result.Out);
+        Assert.Matches("(?s)A failover would work +no +the cluster is paused.*Silenced: paused", result.Out);
     }
 
     [Theory]
@@ -365,89 +187,61 @@ public class DoctorCommandTests
         _dcs["members/<b>..|"] = SampleClusters.ReplicaMemberJson("10.0.0.3", failing.Url);
         _dcs["status"] = """{"retain_slots": ["n0", "n1", "gone"]}""";
 
-        var first = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
-        var second = await RunAsync([Status("n1"), Diagnosis("n0")], "-o", path);
+        var first = await RunAsync("-o", path);
+        var second = await RunAsync("-o", path);
 
-        Assert.Contains(
-            "lacks the diagnosis, settings and logs of <b>..|: the agent does not respond",
-            first.Error,
-            Ordinal
-        );
-        Assert.Contains(
-            "lacks all files of the member with the slot gone: it has no key in the DCS",
-            first.Error,
-            Ordinal
-        );
+        Assert.Contains("lacks the diagnosis, settings and logs of <b>..|: ", first.Error, Ordinal);
+        Assert.Contains("lacks all files of gone: it has no key in the DCS", first.Error, Ordinal);
         Assert.DoesNotContain('|', first.Out.Split('\n')[0]);
         Assert.Equal((1, 3), (first.ExitCode, second.ExitCode));
         Assert.StartsWith("Error: Cannot write the bundle", second.Error, Ordinal);
     }
 
-    [Fact]
-    public void DocumentsEachCheck()
-    {
-        var page = File.ReadAllText(Path.Combine(Checkout.RootDirectory!, "docs/operate/doctor.md"));
-
-        Assert.All(DoctorChecks.Names, name => Assert.Contains($"\n| `{name}` |", page, Ordinal));
-    }
-
-    private static (int Code, string Body) Status(string name) =>
-        (
-            200,
-            $$"""
-            {"state": "running", "role": "{{(name == "n0" ? "primary" : "replica")}}", "replication_state": "streaming",
-             "patroni": {"version": "4.1.5", "scope": "batman", "name": "{{name}}"}, "haagent": {} }
-            """
-        );
+    private static IEnumerable<string> GetSubjects(DoctorResult result) =>
+        result.Problems.Select(line => line.Split(':')[0]);
 
     /// <summary>Returns a response to <c>GET /why</c>.</summary>
-    private static (int Code, string Body) Position(string role, long lsn = 67108960) =>
-        (
-            200,
-            $$"""
-            {"state": "running", "role": "{{role}}", "timeline": 1, "replication_state": "streaming",
-             "xlog": {"{{(role == "primary" ? "location" : "received_location")}}": {{lsn}} } }
-            """
-        );
+    private static JsonObject Status(string name, string role, string positionKey) =>
+        JsonNode
+            .Parse(
+                $$"""
+                {"state": "running", "role": "{{role}}", "timeline": 1, "replication_state": "streaming",
+                 "xlog": {"{{positionKey}}": 67108960}, "findings": [], "haagent": {},
+                 "patroni": {"version": "4.1.5", "scope": "batman", "name": "{{name}}"} }
+                """
+            )!
+            .AsObject();
 
-    private static (int Code, string Body) Diagnosis(string peer, Func<NodeDiagnosis, NodeDiagnosis>? change = null)
+    private static (int Code, string Body) Diagnosis(string leader = "n0")
     {
-        var login = new LoginResult("user", LoginOutcome.Accepted, null);
-        var node = new NodeDiagnosis(
-            "n0",
-            new DcsLatency(0.002, null, 30, 13.5),
-            [new PeerDiagnosis(peer, null, null, login, login)],
-            new FencingState(false, false, null, null),
-            new RewindSettings(true, false),
-            [],
-            new(Server, null),
-            new([new DiskUsage("/data", true, 50L << 30, 100L << 30)], null),
-            new([], null),
-            JournalFault: null,
-            Poolers: []
-        );
+        Finding[] findings =
+        [
+            new("archive", Question.Restore, Severity.Ok, "WAL is archived"),
+            new("api", Question.Security, Severity.Ok, "the API needs a password"),
+        ];
         var reply = new DiagnosisReply(
             DateTimeOffset.UnixEpoch,
             DateTimeOffset.UnixEpoch,
-            true,
-            null,
-            change?.Invoke(node) ?? node
+            leader,
+            findings,
+            Parameters: null
         );
         return (200, JsonSerializer.Serialize(reply, DoctorJson.Default.DiagnosisReply));
     }
 
-    private async Task<DoctorResult> RunJsonAsync(params (int Code, string Body)[] responses)
+    private static FakeMemberApi StartMember(JsonObject status, (int Code, string Body) diagnosis) =>
+        new(diagnosis) { ResponsesByPath = { ["/why"] = (200, status.ToJsonString()) } };
+
+    private async Task<DoctorResult> RunJsonAsync()
     {
-        var result = await RunAsync(responses, "-f", "json");
+        var result = await RunAsync("-f", "json");
         return DoctorResult.Parse(result.ExitCode, result.Out);
     }
 
-    private async Task<CtlRunResult> RunAsync((int Code, string Body)[] responses, params string[] options)
+    private async Task<CtlRunResult> RunAsync(params string[] options)
     {
-        await using var leader = new FakeMemberApi(Status("n0"), Diagnosis("n1"));
-        await using var replica = new FakeMemberApi(responses);
-        leader.ResponsesByPath["/why"] = Position("primary");
-        replica.ResponsesByPath["/why"] = _replicaPosition;
+        await using var leader = StartMember(_leader, Diagnosis());
+        await using var replica = StartMember(_replica, _diagnosis);
         _dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url);
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Model.Formats;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -9,21 +10,30 @@ namespace HaAgent.EndToEnd.Tests.Doctor;
 
 public abstract class DoctorTestBase : ClusterTestBase
 {
-    /// <summary>The test cluster has one DCS server, and Debian's etcd and Consul have advisories.</summary>
-    private const string KnownProblem = @"\Awarning (dcs_quorum \*: .* only 1 server|dcs_version )";
+    /// <summary>Waits until the first line of doctor's report names the finding with this ID.</summary>
+    protected Task<DoctorResult> WaitForCauseAsync(string id) =>
+        WaitForAsync(result => (string?)result.FirstCause?["id"] == id ? [] : [id]);
+
+    /// <summary>Runs the haagentctl command of a finding as it is printed.</summary>
+    /// <param name="options">Further options, such as <c>--force</c> in place of a confirmation.</param>
+    protected async Task FollowAdviceAsync(DoctorResult report, string id, params string[] options)
+    {
+        var command = ShellArguments.Split(report.GetCommand(id))!;
+        Assert.Equal("haagentctl", command[0]);
+        var result = await Cluster.Ctl.RunAsync([.. command.Skip(1), .. options]);
+        Assert.True(result.ExitCode == 0, $"{result}");
+    }
 
     /// <summary>Waits until doctor reports a problem for each pattern.</summary>
     protected Task<DoctorResult> WaitForProblemsAsync(params string[] patterns) =>
         WaitForAsync(result => patterns.Where(pattern => !result.Problems.Any(line => Matches(line, pattern))));
 
-    /// <summary>Waits until doctor reports a problem for each pattern, and no other problem.</summary>
+    /// <summary>Waits until doctor reports a problem for each pattern, and no other fault.</summary>
     protected Task<DoctorResult> WaitForOnlyProblemsAsync(params string[] patterns) =>
         WaitForAsync(result =>
             patterns
                 .Where(pattern => !result.Problems.Any(line => Matches(line, pattern)))
-                .Concat(
-                    result.Problems.Where(line => !patterns.Append(KnownProblem).Any(pattern => Matches(line, pattern)))
-                )
+                .Concat(result.Faults.Where(line => !patterns.Any(pattern => Matches(line, pattern))))
         );
 
     /// <summary>Waits until one check reports a problem for each pattern, and no other problem.</summary>

@@ -4,26 +4,51 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>The result of <c>haagentctl doctor --format json</c>.</summary>
-/// <param name="Findings">Each finding as <c>STATUS CHECK MEMBER: MESSAGE</c>, where <c>*</c> is the cluster.</param>
-public sealed record DoctorResult(int ExitCode, IReadOnlyList<string> Findings)
+/// <param name="Report">The whole document.</param>
+public sealed record DoctorResult(int ExitCode, JsonNode Report)
 {
-    /// <summary>The findings that are not OK.</summary>
-    public IReadOnlyList<string> Problems =>
-        [.. Findings.Where(line => !line.StartsWith("ok ", StringComparison.Ordinal))];
+    /// <summary>
+    /// Each cause and symptom as <c>SEVERITY ID MEMBER: CAUSE (EVIDENCE): DETAIL</c>, where <c>*</c> is the cluster.
+    /// </summary>
+    public IReadOnlyList<string> Problems => [.. Groups.SelectMany(GetFindings).Select(Format)];
+
+    /// <summary>The <see cref="Problems"/> without the warnings about the setup, which a test cluster has.</summary>
+    public IReadOnlyList<string> Faults =>
+        [.. Groups.Where(group => !(bool)group["is_about_setup"]!).SelectMany(GetFindings).Select(Format)];
+
+    /// <summary>The <see cref="Problems"/>, followed by the findings that are OK.</summary>
+    public IReadOnlyList<string> Findings => [.. Problems, .. GetItems(Report, "passed").Select(Format)];
+
+    /// <summary>The finding in the first line of the text; null if there is no problem.</summary>
+    public JsonNode? FirstCause => Groups.SelectMany(GetFindings).FirstOrDefault();
+
+    private IEnumerable<JsonNode> Groups => GetItems(Report, "problems");
 
     public static DoctorResult Parse(CommandResult result) =>
         result.Out.StartsWith('{')
             ? Parse(result.ExitCode, result.Out)
             : throw new InvalidOperationException($"haagentctl doctor printed no JSON: {result}");
 
-    public static DoctorResult Parse(int exitCode, string json) =>
-        new(
-            exitCode,
-            [
-                .. from finding in JsonNode.Parse(json)!["findings"]!.AsArray()
-                select $"{finding["status"]} {finding["check"]} {finding["member"] ?? "*"}: {finding["message"]}",
-            ]
-        );
+    public static DoctorResult Parse(int exitCode, string json) => new(exitCode, JsonNode.Parse(json)!);
+
+    /// <summary>Returns <c>yes</c>, <c>at_risk</c>, <c>no</c> or <c>unknown</c>.</summary>
+    public string GetAnswer(string question) =>
+        $"{GetItems(Report, "answers").Single(answer => (string?)answer["question"] == question)["answer"]}";
+
+    /// <summary>Returns the command of the first finding with this ID.</summary>
+    public string GetCommand(string id) =>
+        $"{Groups.SelectMany(GetFindings).First(finding => (string?)finding["id"] == id)["command"]}";
 
     public override string ToString() => string.Join('\n', Findings);
+
+    private static IEnumerable<JsonNode> GetItems(JsonNode parent, string key) =>
+        parent[key]!.AsArray().OfType<JsonNode>();
+
+    private static IEnumerable<JsonNode> GetFindings(JsonNode group) =>
+        GetItems(group, "causes").Concat(GetItems(group, "symptoms"));
+
+    private static string Format(JsonNode finding) =>
+        $"{finding["severity"]} {finding["id"]} {finding["member"] ?? "*"}: {finding["cause"]}"
+        + (finding["evidence"] is { } evidence ? $" ({evidence})" : "")
+        + (finding["detail"] is { } detail ? $": {detail}" : "");
 }

@@ -1,5 +1,7 @@
+using HaAgent.Checks;
 using HaAgent.Doctor;
 using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Runtime.Status;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
@@ -24,7 +26,7 @@ public class DoctorEndpointsTests
     }
 
     [Fact]
-    public async Task UnprotectedApiClassifiesErrors_ForOtherHosts()
+    public async Task UnprotectedApiWithholdsDetails_FromOtherHosts()
     {
         await using var api = await StartAsync("");
 
@@ -71,11 +73,11 @@ public class DoctorEndpointsTests
     public async Task StartsNoSecondThread_WhileAMeasurementHangs()
     {
         using var disk = new ManualResetEventSlim();
-        var probe = new BlockingProbe<string>(new InstantTimeoutClock(TimeSpan.FromSeconds(5)));
-        string Hang()
+        var probe = new BlockingProbe<string>(new InstantTimeoutClock(TimeSpan.FromSeconds(7)));
+        Task<string> Hang()
         {
             disk.Wait(TestContext.Current.CancellationToken);
-            return "";
+            return Task.FromResult("");
         }
 
         Assert.Contains("no result", (await probe.RunAsync(Hang)).Error, StringComparison.Ordinal);
@@ -99,25 +101,14 @@ public class DoctorEndpointsTests
 
         public TaskCompletionSource Release { get; } = new();
 
-        public Task<NodeDiagnosis> DiagnoseAsync(NodeStatus status)
+        public Task<DiagnosisReply> DiagnoseAsync(NodeStatus status)
         {
             Calls++;
-            var login = new LoginResult("r", LoginOutcome.Refused, "authentication failed: hunter2");
-            return Task.FromResult(
-                new NodeDiagnosis(
-                    "n1",
-                    new(1, null, 1, 1),
-                    [new("n2", null, null, login, login)],
-                    new(false, false, null, null),
-                    new(false, false),
-                    [],
-                    new(null, "hunter2"),
-                    new([], null),
-                    new([], null),
-                    null,
-                    []
-                )
-            );
+            var finding = FindingCatalog.NotStreaming.Warning("the login is rejected", null, "", "") with
+            {
+                Detail = "hunter2",
+            };
+            return Task.FromResult(new DiagnosisReply(default, default, "n1", [finding], Parameters: null));
         }
 
         public Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status)

@@ -1,4 +1,5 @@
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
@@ -21,6 +22,9 @@ internal sealed record RestDependencies
 
     /// <summary>The endpoints that features add.</summary>
     public IReadOnlyList<IRestEndpoints> Endpoints { get; init; } = [];
+
+    /// <summary>Returns this member's findings, without confidential details, within a fraction of a second.</summary>
+    public Func<Task<Finding[]>> GetFindingsAsync { get; init; } = static () => Task.FromResult<Finding[]>([]);
 
     /// <summary>Writes the metrics that features add.</summary>
     public FeatureMetrics Metrics { get; init; } = static (_, _) => { };

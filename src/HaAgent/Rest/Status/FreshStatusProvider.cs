@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 
@@ -20,17 +22,19 @@ internal sealed class FreshStatusProvider
 
     private readonly StatusResponseCache _statusCache;
     private readonly IServerProbe _postgres;
+    private readonly Func<Task<Finding[]>> _getFindings;
     private readonly CancellationToken _stoppingToken;
     private readonly CoalescedQuery<byte[]> _probe;
 
     public FreshStatusProvider(
         StatusResponseCache statusCache,
         IServerProbe postgres,
+        Func<Task<Finding[]>> getFindings,
         TimeProvider clock,
         CancellationToken stoppingToken
     )
     {
-        (_statusCache, _postgres, _stoppingToken) = (statusCache, postgres, stoppingToken);
+        (_statusCache, _postgres, _getFindings, _stoppingToken) = (statusCache, postgres, getFindings, stoppingToken);
         _probe = new CoalescedQuery<byte[]>(ProbeAndRenderAsync, () => ProbeTimeout, clock, stoppingToken);
     }
 
@@ -43,10 +47,11 @@ internal sealed class FreshStatusProvider
             ? null
             : await _probe.GetAsync(ProbeTimeout) ?? _statusCache.RenderForPeer(freshReading: null);
 
-    /// <summary>Returns the document of <c>GET /why</c>, which also has the <see cref="LocalKnowledge"/>.</summary>
+    /// <summary>Returns the document of <c>GET /why</c>, with the findings and the <see cref="LocalKnowledge"/>.</summary>
     /// <returns>The JSON text; null until the HA loop has published its first status.</returns>
     public async ValueTask<byte[]?> GetDocumentWithKnowledgeAsync()
     {
+        var findings = _getFindings();
         var json = await GetDocumentAsync();
         if (json is null || _statusCache.Status is not { View: { } view } status)
         {
@@ -64,6 +69,10 @@ internal sealed class FreshStatusProvider
         document[LocalKnowledge.Key] = JsonSerializer.SerializeToNode(
             knowledge,
             ExplanationJson.Default.LocalKnowledge
+        );
+        document[MemberReport.FindingsKey] = JsonSerializer.SerializeToNode(
+            await findings,
+            DoctorJson.Default.FindingArray
         );
         return JsonText.SpacedBytes(document);
     }

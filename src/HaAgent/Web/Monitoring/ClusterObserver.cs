@@ -45,13 +45,18 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
         // Only the published settings include the timing of the failover profile.
         var settings = sources.Status.Latest?.Settings ?? sources.Settings.Current;
         var survey = await ClusterSurvey.CollectAsync(
+            sources.Identity.Scope,
             cluster,
             settings,
             member => GetPoller(member).RefreshAsync(member, cancellationToken),
             sources.Clock
         );
         var why = current is null
-            ? ClusterExplainer.ExplainWithoutDcs($"{sources.Identity.Name} cannot reach the DCS.", survey.Reports)
+            ? ClusterExplainer.ExplainWithoutDcs(
+                sources.Identity.Scope,
+                $"{sources.Identity.Name} cannot reach the DCS.",
+                survey.Reports
+            )
             : ClusterExplainer.Explain(survey);
 
         ForgetDepartedMembers();

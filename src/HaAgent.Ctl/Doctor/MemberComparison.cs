@@ -1,0 +1,108 @@
+using System.Text.RegularExpressions;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Ctl.Doctor;
+
+/// <summary>The checks that run only on request, because they compare responses to <c>POST /diagnose</c>.</summary>
+internal static partial class MemberComparison
+{
+    private static readonly TimeSpan WarningSkew = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CriticalSkew = TimeSpan.FromMinutes(1);
+
+    public static IEnumerable<Finding> CompareLeaders(
+        IReadOnlyList<MemberEvidence> members,
+        NodeName leader,
+        AdviceCommands commands
+    ) =>
+        from member in members
+        let seen = member.Diagnosis?.Leader
+        where seen is not null && seen != leader.Value
+        let finding = FindingCatalog.LeaderMismatch.Critical(
+            "the member sees another leader than the DCS shows",
+            $"\"{seen}\" instead of \"{leader.Value}\"",
+            "Check that the member reaches the same DCS, with the same namespace.",
+            commands.Why()
+        )
+        select finding with
+        {
+            Member = member.Name,
+        };
+
+    public static IEnumerable<Finding> CompareClocks(IReadOnlyList<MemberEvidence> members)
+    {
+        var clocks = members
+            .Where(member => member.Diagnosis is not null)
+            .OrderBy(member => member.ClockOffset.Min)
+            .ToList();
+        foreach (var member in clocks)
+        {
+            // Compare with the median, so that the one wrong clock among three is the one that is named.
+            var median = clocks[(clocks.Count - 1) / 2];
+            var (min, max) = (
+                member.ClockOffset.Min - median.ClockOffset.Max,
+                member.ClockOffset.Max - median.ClockOffset.Min
+            );
+            var (proven, direction) = min > TimeSpan.Zero ? (min, "ahead of") : (-max, "behind");
+            if (proven > WarningSkew)
+            {
+                var finding = FindingCatalog.ClockSkew.Create(
+                    proven > CriticalSkew ? Severity.Critical : Severity.Warning,
+                    $"the clock is {direction} that of {median.Name}",
+                    $"by {Quantities.FormatSeconds(((min + max) / 2).Duration().TotalSeconds)}",
+                    "Synchronize the clocks with NTP. Schedules and event times depend on them, but leases do not.",
+                    AdviceCommands.ShowClock()
+                );
+                yield return finding with
+                {
+                    Member = member.Name,
+                };
+            }
+        }
+    }
+
+    public static IEnumerable<Finding> CompareParameters(IReadOnlyList<MemberEvidence> members, AdviceCommands commands)
+    {
+        var servers = members
+            .Where(member => member.Diagnosis?.Parameters is not null)
+            .ToDictionary(member => member.Name, member => member.Diagnosis!.Parameters!); // The filter excludes null.
+
+        // A parameter with a pending restart differs until all members have restarted.
+        var pending = members.SelectMany(member => member.Report.Document.GetFields("pending_restart_reason"));
+        var names = servers
+            .Values.SelectMany(server => server.Values.Select(parameter => parameter.Name))
+            .Except(servers.Values.SelectMany(server => server.RoleParameters))
+            .Except(pending.Select(change => change.Name));
+        return from name in names
+            where !MemberParameter().IsMatch(name)
+            let values = servers.ToLookup(
+                server => Array.Find(server.Value.Values, parameter => parameter.Name == name)?.Value ?? "the default",
+                server => server.Key
+            )
+            where values.Count > 1
+            select FindingCatalog.ParameterDrift.Warning(
+                $"{name} differs between the members",
+                string.Join(
+                    "; ",
+                    values.Select(value => $"{PrintableText.Excerpt(value.Key)} on {string.Join(", ", value)}")
+                ),
+                "Remove it from the local files and from ALTER SYSTEM. If it is needed, set it for the cluster.",
+                commands.EditConfig()
+            );
+    }
+
+    /// <summary>Matches the parameters that depend on the host or on the role.</summary>
+    [GeneratedRegex(
+        """
+            \A(
+                listen_addresses|port|cluster_name|bonjour_name|syslog_ident|log_filename|krb_server_keyfile
+                | primary_\w+|recovery_(target\w*|end_command|min_apply_delay)|restore_command|archive_cleanup_command
+                | synchronous_standby_names|synchronized_standby_slots|hot_standby_feedback
+                | \w+_(file|dir|directory|directories)
+            )\z
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex MemberParameter();
+}

@@ -1,0 +1,31 @@
+namespace HaAgent.Checks;
+
+/// <summary>Runs a measurement that can block on a disk. Calls must not overlap.</summary>
+/// <remarks>
+/// The measurement starts on a thread of its own, because lease renewal needs the thread pool. No measurement starts
+/// while the previous one hangs, so repeated requests cannot accumulate threads.
+/// </remarks>
+internal sealed class BlockingProbe<T>(TimeProvider clock)
+    where T : class
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(7);
+
+    private Task<T>? _running;
+
+    /// <summary>Returns the result, or an error if the measurement throws or takes more than seven seconds.</summary>
+    public async Task<(T? Value, string? Error)> RunAsync(Func<Task<T>> measure)
+    {
+        if (_running is { IsCompleted: false })
+        {
+            return (null, "an earlier attempt still hangs, probably on a disk");
+        }
+
+        _running = Task
+            .Factory.StartNew(measure, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .Unwrap();
+        await ((Task)_running).WaitAsync(Timeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return _running.IsCompletedSuccessfully
+            ? (await _running, null)
+            : (null, _running.Exception?.InnerException?.Message ?? "there was no result within 7 s; a disk may hang");
+    }
+}
