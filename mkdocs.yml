@@ -90,6 +90,7 @@ nav:
       - haagentctl: reference/haagentctl.md
       - REST API: reference/rest-api.md
       - Logging: reference/logs.md
+      - Findings: reference/findings.md
       - Decision rules: reference/rules.md
       - Glossary: reference/glossary.md
       - Changelog: CHANGELOG.md

@@ -16,8 +16,8 @@ internal sealed class ExplanationText(bool useColor)
     public string Render(ClusterExplanation explanation)
     {
         AppendLine("", explanation.Summary, explanation.Leader is null ? AnsiColor.Red : AnsiColor.Bold);
-        var setup = explanation.Health.Problems.RemoveAll(problem => !problem.IsAboutSetup);
-        foreach (var problem in explanation.Health.Problems.Except(setup))
+        var others = explanation.Health.Problems.RemoveAll(problem => problem.Findings.Any(finding => finding.IsFault));
+        foreach (var problem in explanation.Health.Problems.Except(others))
         {
             AppendProblem(problem);
         }
@@ -28,11 +28,11 @@ internal sealed class ExplanationText(bool useColor)
             AppendMember(member);
         }
 
-        if (!setup.IsEmpty)
+        if (!others.IsEmpty)
         {
             AppendLine(
-                "\nWarnings about the setup, which haagentctl doctor explains: ",
-                ListIds(setup.SelectMany(problem => problem.Causes))
+                "\nOther findings, which haagentctl doctor explains: ",
+                ListIds(others.SelectMany(problem => problem.Causes))
             );
         }
 

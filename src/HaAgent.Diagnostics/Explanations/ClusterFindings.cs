@@ -38,8 +38,32 @@ public static class ClusterFindings
     public static IEnumerable<Finding> FindWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
     {
         var commands = new AdviceCommands(scope, NodeName.None);
-        IEnumerable<Finding> findings =
+        var primaries = reports.Where(report => report is { State: "running", Answer.InRecovery: false }).ToList();
+        var primary = primaries switch
+        {
+            [var only] => FindingCatalog.NoPrimary.Ok($"{only.Name} runs as primary"),
+            [_, ..] => FindingCatalog.PrimaryWithoutLock.Critical(
+                "several members run as primary",
+                string.Join(", ", primaries.Select(report => report.Name)),
+                "Stop the writes on all but the last leader, and save their data.",
+                commands.Why()
+            ),
+            _ when ClusterExplainer.ShowsNoPrimary(reports) => FindingCatalog.NoPrimary.Critical(
+                "no member runs as primary",
+                evidence: null,
+                "Restore the DCS. The members then elect a leader.",
+                commands.Why()
+            ),
+            _ => FindingCatalog.NoPrimary.Unknown(
+                "no primary is known",
+                evidence: null,
+                "Run the checks on a database host, with the configuration file of its agent.",
+                commands.Doctor()
+            ),
+        };
+        return
         [
+            primary,
             FindingCatalog.DcsUnreachable.Critical(
                 "the DCS cannot be read",
                 error.TrimEnd('.'),
@@ -47,19 +71,9 @@ public static class ClusterFindings
                 commands.Doctor()
             ),
             .. reports.SelectMany(report =>
-                MemberFindings.FindInReport(scope, report, isLeader: report.Answer is { InRecovery: false })
+                MemberFindings.FindInReport(scope, report, isLeader: primaries.Contains(report))
             ),
         ];
-        return ClusterExplainer.ShowsNoPrimary(reports)
-            ? findings.Append(
-                FindingCatalog.NoPrimary.Critical(
-                    "no member runs as primary",
-                    evidence: null,
-                    "Restore the DCS. The members then elect a leader.",
-                    commands.Why()
-                )
-            )
-            : findings;
     }
 
     private static IEnumerable<Finding> CheckDcsRecords(ClusterSurvey survey)

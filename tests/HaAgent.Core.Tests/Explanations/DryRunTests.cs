@@ -24,23 +24,16 @@ public class DryRunTests
     public void WarnsOfProblemsOfLeaderAndSuccessor()
     {
         var survey = Healthy()
-            .WithReport("a", report => report with { Problem = "PgBouncer does not respond" })
-            .WithReport("b", report => report with { Problem = "floating IP address: not permitted" })
-            .WithReport("c", report => report with { Problem = "unrelated" });
+            .WithReport("a", report => WithFault(report, "PgBouncer does not respond"))
+            .WithReport("b", report => WithFault(report, "floating IP address: not permitted"))
+            .WithReport("c", report => WithFault(report, "unrelated"));
 
         var result = DryRun.Evaluate(survey, Switchover("b"));
 
         Assert.True(result.WouldSucceed);
-        Assert.EndsWith(
-            "a problem is reported by a and b; see the warnings.",
-            result.Summary,
-            StringComparison.Ordinal
-        );
+        Assert.EndsWith("the cluster has a problem; see the warnings.", result.Summary, StringComparison.Ordinal);
         Assert.Equal(
-            [
-                "a reports a problem: PgBouncer does not respond.",
-                "b reports a problem: floating IP address: not permitted.",
-            ],
+            ["fault [a]: PgBouncer does not respond.", "fault [b]: floating IP address: not permitted."],
             result.Checks.Where(check => check.Status == DryRunStatus.Warning).Select(check => check.Text)
         );
     }
@@ -198,7 +191,7 @@ public class DryRunTests
         var replayed = new Lsn(Given.DefaultLsn.Value - (ulong)bytes);
         var survey = Healthy().WithAnswer("b", answer => answer with { Replayed = replayed, ReplayPaused = isPaused });
         var checks = DryRun.Evaluate(survey, Switchover("b")).Checks;
-        Assert.Equal(warns, checks.Any(check => check.Text.StartsWith("b must replay", StringComparison.Ordinal)));
+        Assert.Equal(warns, checks.Any(check => check.Text.StartsWith("replay_", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -274,6 +267,12 @@ public class DryRunTests
     private static OperatorRequest.Switchover Switchover(string candidate) => new(NodeName.None, new(candidate));
 
     private static OperatorRequest.Failover Failover(string candidate) => new(new NodeName(candidate));
+
+    private static MemberReport WithFault(MemberReport report, string cause) =>
+        report with
+        {
+            Findings = [new("fault", Question.Writes, Severity.Warning, cause) { Member = report.Name.Value }],
+        };
 
     private static void AssertFails(ClusterSurvey survey, OperatorRequest request, string text)
     {

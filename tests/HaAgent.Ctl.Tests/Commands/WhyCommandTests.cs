@@ -35,7 +35,10 @@ public sealed class WhyCommandTests : IAsyncDisposable
         Assert.Equal(
             """
             n0 is the leader, with asynchronous replication.
-            ! n2 does not respond: Connection refused (127.0.0.1:1).
+            WARNING    member_unreachable [n2]: the agent does not respond (Connection refused (127.0.0.1:1))
+              advice   Check the member's host and agent, the network, and restapi.connect_address.
+              run      systemctl status haagent
+              see      docs/reference/findings.md#member_unreachable
             If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits are not protected by synchronous replication.
 
             n0: leader
@@ -52,6 +55,8 @@ public sealed class WhyCommandTests : IAsyncDisposable
               server   replica
               missing  It does not respond: Connection refused (127.0.0.1:1).
               fails    REST API: no response; required: a response [R70]
+
+            Other findings, which haagentctl doctor explains: not_checked
 
             """,
             result.Out

@@ -60,19 +60,23 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
     private Func<TestNode, TestNode, Incident>[] ReplicaIncidents() =>
         [
             (_, replica) =>
-                new("a replica's host is lost", "why", $"{replica.Name} has no member key: its agent is down")
+                new("a replica's host is lost", "why", $"member_missing .{replica.Name}")
                 {
                     Inject = () => Cluster.KillHostAndRevokeLeaseAsync(replica),
                     Repair = Do(() => replica.Start()),
                 },
             (_, replica) =>
-                new("a replica's agent hangs", "why", $"{replica.Name} does not respond: no answer")
+                new("a replica's agent hangs", "why", $"member_unreachable .{replica.Name}.*no answer")
                 {
                     Inject = Do(() => replica.Agent.Send(Signal.Stop)),
                     Repair = Do(() => replica.Agent.Send(Signal.Continue)),
                 },
             (leader, replica) =>
-                new("a WAL receiver hangs", "why", $"{replica.Name} is connected, but has stopped receiving WAL")
+                new(
+                    "a WAL receiver hangs",
+                    "why",
+                    $"{replica.Name}.: the replica is connected, but has stopped receiving WAL"
+                )
                 {
                     Inject = async () =>
                     {
@@ -82,7 +86,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = Do(() => SendToPostgres(replica, "walreceiver", Signal.Continue)),
                 },
             (_, replica) =>
-                new("replay is paused", "why", $"WAL replay is paused on {replica.Name}")
+                new("replay is paused", "why", $"replay_paused .{replica.Name}")
                 {
                     Inject = () => replica.QueryAsync("SELECT pg_wal_replay_pause()"),
                     Repair = () => replica.QueryAsync("SELECT pg_wal_replay_resume()"),
@@ -104,13 +108,13 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
     private Func<TestNode, TestNode, Incident>[] ClusterIncidents() =>
         [
             (leader, _) =>
-                new("a pause was forgotten", "why", "paused .* no automatic failover")
+                new("a pause was forgotten", "why", "the cluster is paused")
                 {
                     Inject = () => leader.Rest.PatchConfigAsync(new() { ["pause"] = true }),
                     Repair = () => leader.Rest.PatchConfigAsync(new() { ["pause"] = null }),
                 },
             (_, _) =>
-                new("a DCS key is corrupt", "why", "The DCS record failover is unreadable")
+                new("a DCS key is corrupt", "why", "the DCS record failover is unreadable")
                 {
                     Inject = () =>
                         Cluster.Dcs.WriteAsync(
@@ -264,7 +268,8 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
         await Cluster.WaitForReplicasAsync(2, 2 * LongTimeout);
         await Eventually.HoldsAsync("why reports no finding", 2 * LongTimeout, async () =>
             await Cluster.Ctl.RunAsync(["why", "-f", "json"]) is { ExitCode: 0, Out: var json }
-            && JsonNode.Parse(json)?["findings"] is JsonArray { Count: 0 }
+            && JsonNode.Parse(json)?["health"] is { } health
+            && new DoctorResult(0, health).Faults.Count == 0
         );
         return await Cluster.WaitForLeaderAsync(LongTimeout);
     }
