@@ -1,0 +1,50 @@
+using HaAgent.Checks;
+using HaAgent.Model.Findings;
+using HaAgent.Tests.Support;
+using Microsoft.Extensions.Time.Testing;
+
+namespace HaAgent.Tests.Checks;
+
+public class ScheduledCheckTests
+{
+    private readonly FakeTimeProvider _clock = FakeClocks.AtBoot();
+    private int _runs;
+
+    private CheckContext Context => new(NodeStatusBuilder.Primary(_clock), Options: null!);
+
+    [Theory]
+    [InlineData(false, false, 1)]
+    [InlineData(true, false, 2)]
+    [InlineData(false, true, 12)]
+    public async Task LimitsLogins_HoweverOftenClientsAskInAMinute(bool hasFault, bool keepsChanging, int expectedRuns)
+    {
+        var check = Create(() => hasFault ? [FindingCatalog.NotStreaming.Warning("", null, "", "")] : []);
+
+        for (var second = 0; second < 60; second++)
+        {
+            await check.RunIfDueAsync(Context, keepsChanging ? $"{second}" : "");
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(expectedRuns, _runs);
+    }
+
+    [Fact]
+    public async Task LeavesItsQuestionOpen_BeforeTheFirstRunAndWhenTheCheckThrows()
+    {
+        var check = Create(() => throw new InvalidOperationException("bug"));
+        Assert.Equal(Severity.Unknown, Assert.Single(check.GetFindings(Context)).Severity);
+
+        await check.RunAgainAsync(Context, "");
+
+        var gap = Assert.Single(check.GetFindings(Context));
+        Assert.Equal((Question.Restore, Severity.Unknown, "bug"), (gap.Question, gap.Severity, gap.Detail));
+    }
+
+    private ScheduledCheck Create(Func<IEnumerable<Finding>> find) =>
+        new(new NodeCheck("the archive", Question.Restore, CheckSchedule.Rare, _ =>
+            {
+                _runs++;
+                return Task.FromResult(find());
+            }), _clock);
+}
