@@ -19,7 +19,7 @@ internal static class WebScreenshot
         var oldLeader = await cluster.WaitForLeaderAsync(LongTimeout);
         var leader = await WaitForSyncStandbyAsync(cluster);
         await browser.OpenAsync(leader.Configuration.WebUrl!);
-        await browser.WaitForTextAsync("#health", "Healthy");
+        await browser.WaitForTextAsync("#health", "Running, with setup warnings");
         await browser.Page.Locator("#lag .choice button").ClickAsync();
 
         oldLeader.KillPostgres();
@@ -29,7 +29,7 @@ internal static class WebScreenshot
         var synchronous = await WaitForSyncStandbyAsync(cluster);
         await CauseLagAsync(browser, leader, cluster.Nodes.Except([leader, synchronous]).Single());
         await WaitUntilOlderThanAsync(browser, seconds: 50);
-        await browser.WaitForTextAsync("#health", "Healthy");
+        await browser.WaitForTextAsync("#health", "Running, with setup warnings");
 
         await SaveScreenshotAsync(browser.Page, Checkout.GetPath("docs/images/web-page.png"));
     }

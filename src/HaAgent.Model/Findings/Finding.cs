@@ -38,7 +38,6 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     public FindingKind Kind => FindingCatalog.Find(Id) ?? new FindingKind(Id, Question, FindingTraits.None, []);
 
     /// <summary>Whether something has failed, as opposed to a weakness of the setup.</summary>
-    [JsonIgnore]
     public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);
 
     /// <summary>Adapts a fault that stops writes on the leader. On another member it endangers a failover.</summary>

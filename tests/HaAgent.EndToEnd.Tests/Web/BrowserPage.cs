@@ -67,6 +67,17 @@ internal sealed class BrowserPage : IAsyncDisposable
             selector
         );
 
+    /// <summary>Returns the elements that contain the text and are narrower than their content.</summary>
+    public Task<string[]> FindOverflowingAsync(string text) =>
+        Page.EvaluateFunctionAsync<string[]>(
+            """
+            text => [...document.querySelectorAll('*')]
+              .filter(e => e.textContent.includes(text) && e.scrollWidth > e.clientWidth + 1)
+              .map(e => `${e.tagName}.${e.className}`)
+            """,
+            text
+        );
+
     public Task WaitForTextAsync(string selector, string text) =>
         Eventually.HoldsAsync($"{selector} shows: {text}", Timeout, async () =>
         {

@@ -1,7 +1,9 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Web;
 
@@ -13,19 +15,15 @@ public sealed class WebPageTests : ClusterTestBase
     [Fact]
     public async Task FollowsTheClusterThroughActionsAndFailures()
     {
-        Assert.SkipWhen(
-            RuntimeInformation.OSDescription.StartsWith("Ubuntu", StringComparison.Ordinal)
-                && !File.Exists("/usr/bin/chromium"),
-            "Ubuntu offers Chromium only as a snap, which cannot read the test's directory."
-        );
+        SkipWithoutChromium();
         await using var browser = new BrowserPage();
         var leader = await StartAsync(ClusterOptions.FastProfile with { UseWebPage = true, UseWitness = false });
         var replicas = Cluster.Nodes.Where(node => node != leader).ToList();
         var (host, candidate) = (replicas[0], replicas[1]);
         await Cluster.Dcs.WriteAsync("/service/billing/config", "{}");
         await browser.OpenAsync(host.Configuration.WebUrl!);
-        await browser.WaitForTextAsync("#health", "Healthy");
-        await browser.WaitForTextAsync("#streaming", "2 of 2");
+        await browser.WaitForTextAsync("#answer-failover", "would take over");
+        await browser.WaitForTextAsync("#standbys", "2 of 2 streaming");
         await browser.WaitForTextAsync("#lag .legend", candidate.Name);
         await browser.WaitForTextAsync("#config h3 + .settings dd", "fast 5 s");
         await browser.WaitForTextAsync("#clusters", "billing no members No leader");
@@ -38,10 +36,111 @@ public sealed class WebPageTests : ClusterTestBase
 
         await Cluster.Dcs.KillAllAsync();
         await browser.WaitForTextAsync(".banners", "The DCS is unavailable");
+        await browser.WaitForTextAsync("#dcs.tone-critical", "the DCS cannot be read");
         await browser.WaitForTextAsync("#action-switchover:disabled", "Switch");
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
+        Assert.Equal("State unknown", await browser.GetTextAsync("#health"));
+        Assert.Equal("Unknown Unknown Unknown Unknown", await browser.GetTextAsync(".answer .figure-value"));
         Assert.Empty(browser.Faults);
+    }
+
+    [Fact]
+    public async Task AgreesWithTheFindings()
+    {
+        SkipWithoutChromium();
+        await using var browser = new BrowserPage();
+        string[] names = [new string('m', 62) + "1", new string('m', 62) + "2"];
+        var leader = await StartAsync(
+            ClusterOptions.FastProfile with
+            {
+                Nodes = 2,
+                Names = names,
+                UseWebPage = true,
+                UseWitness = false,
+            }
+        );
+        await browser.OpenAsync(leader.Configuration.WebUrl!);
+        await browser.WaitForTextAsync("#topology .tone-good", "running streaming");
+
+        await AssertVerdictsAsync(browser);
+        await CutReplicaOffAsync(browser, leader, Cluster.Nodes.Single(node => node != leader));
+        Assert.Empty(browser.Faults);
+
+        await browser.WaitForTextAsync("#health", "Running, with setup warnings");
+        await browser.WaitForTextAsync("#setup", "archive_off");
+        await browser.WaitForTextAsync("#archive.tone-warning", "WAL archive");
+        await leader.QueryAsync("ALTER SYSTEM SET default_transaction_read_only = on");
+        await leader.QueryAsync("SELECT pg_reload_conf()::text");
+        await browser.WaitForTextAsync("#health", "Applications cannot write");
+        await browser.WaitForTextAsync("#topology .role-leader .tone-critical", "read only");
+        Assert.Empty(await browser.GetTextAsync("#topology .role-leader .tone-good"));
+    }
+
+    private static void SkipWithoutChromium() =>
+        Assert.SkipWhen(
+            RuntimeInformation.OSDescription.StartsWith("Ubuntu", StringComparison.Ordinal)
+                && !File.Exists("/usr/bin/chromium"),
+            "Ubuntu offers Chromium only as a snap, which cannot read the test's directory."
+        );
+
+    /// <summary>Covers the verdicts without an open problem. A test cluster always has setup warnings.</summary>
+    private static async Task AssertVerdictsAsync(BrowserPage browser)
+    {
+        const string GetVerdict = """
+            async (question, answer, severity, ageMs) => {
+              const { getVerdict } = await import("/scripts/health.js");
+              const answers = [{ question: "security", answer: "yes", severity: "ok" }, { question, answer, severity }];
+              const cluster = { why: { health: { status: severity, answers, problems: [] } } };
+              return getVerdict({ cluster, connectionError: null, receivedAt: Date.now() - ageMs }).text;
+            }
+            """;
+
+        Assert.Equal("Healthy", await GetAsync("writes", "yes"));
+        Assert.Equal("State unknown", await GetAsync("writes", "yes", ageMs: 60_000));
+        Assert.Equal("Not fully checked", await GetAsync("restore", "unknown", severity: "unknown"));
+        Assert.Equal("Running, with silenced findings", await GetAsync("restore", "no"));
+        Assert.Equal("Applications cannot write", await GetAsync("writes", "no"));
+
+        Task<string> GetAsync(string question, string answer, string severity = "ok", int ageMs = 0) =>
+            browser.Page.EvaluateFunctionAsync<string>(GetVerdict, question, answer, severity, ageMs);
+    }
+
+    /// <summary>Suspends the walsender. As behind a firewall, both servers still report "streaming".</summary>
+    private async Task CutReplicaOffAsync(BrowserPage browser, TestNode leader, TestNode replica)
+    {
+        var senderPid = int.Parse(
+            (await leader.QueryAsync("SELECT pid::text FROM pg_stat_replication WHERE state = 'streaming'"))!,
+            CultureInfo.InvariantCulture
+        );
+        LinuxProcesses.Send(senderPid, Signal.Stop);
+        await leader.QueryAsync("SELECT pg_logical_emit_message(true, '', repeat('x', 4000000))::text");
+
+        await browser.WaitForTextAsync("#urgent strong", "has stopped receiving WAL");
+        await browser.WaitForTextAsync("#urgent .finding", "no member would be promoted");
+        await browser.WaitForTextAsync("#urgent", "findings.md#not_streaming");
+        Assert.Equal("Needs attention", await browser.GetTextAsync("#health"));
+        Assert.Equal("No", await browser.GetTextAsync("#answer-failover .figure-value"));
+        Assert.Equal($"problems on {replica.Name}", await browser.GetTextAsync("#standbys dd"));
+        Assert.Equal(replica.Name, await browser.GetTextAsync("#topology .detached .member-name"));
+        Assert.Empty(await browser.GetTextAsync("#topology .detached .tone-good"));
+
+        await browser.Page.ClickAsync("#urgent .command button");
+        await browser.WaitForTextAsync("#urgent .command button", "Copied");
+        Assert.Equal(
+            $"haagentctl restart {Cluster.Scope} {replica.Name}",
+            await browser.Page.EvaluateExpressionAsync<string>("getSelection().toString()")
+        );
+
+        await browser.Page.ClickAsync("#action-pause");
+        await browser.WaitForTextAsync("#dry-run .tone-warning", "not_streaming");
+        foreach (var width in (int[])[1360, 320])
+        {
+            await browser.Page.SetViewportAsync(new() { Width = width, Height = 900 });
+            Assert.Empty(await browser.FindOverflowingAsync(replica.Name));
+        }
+
+        LinuxProcesses.Send(senderPid, Signal.Continue);
     }
 
     /// <summary>The page must not claim that there are no events before it has received them.</summary>
@@ -75,7 +174,9 @@ public sealed class WebPageTests : ClusterTestBase
         await page.FocusAsync("#action-switchover");
         await keyboard.PressAsync("Enter");
         await browser.WaitForTextAsync("#confirm:enabled", "Switch over");
-        await keyboard.TypeAsync(candidate.Name);
+        await keyboard.PressAsync("ArrowDown");
+        await keyboard.PressAsync("ArrowDown");
+        Assert.Equal($"{candidate.Name} (Replica)", await browser.GetTextAsync("label:has(:checked)"));
         await browser.WaitForTextAsync("#confirm:enabled", "Switch over");
         await browser.WaitForTextAsync("#dry-run", "Steps");
         foreach (var text in new[] { Markup, RestClient.Username, RestClient.Password + "x" })
@@ -110,7 +211,7 @@ public sealed class WebPageTests : ClusterTestBase
             (await Cluster.ReadDcsKeyAsync("leader"))?.Value is { } name && name != oldLeader.Name ? name : null
         );
         var delay = await Eventually.HoldsAsync("the page shows the new leader", LongTimeout, async () =>
-            await browser.GetTextAsync("#leader") == leader
+            await browser.GetTextAsync("#topology .role-leader .member-name") == leader
         );
         TestArtifacts.RecordMeasurement("From a new leader key until the web page shows it", delay, "1 s");
 
@@ -129,7 +230,8 @@ public sealed class WebPageTests : ClusterTestBase
         await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/members/{Markup}", Record);
 
         await browser.WaitForTextAsync("#why", $"{Markup} Replica Unknown");
-        await browser.WaitForTextAsync("#topology .detached", "no response Patroni 4.1.5");
+        await browser.WaitForTextAsync("#topology .detached", "no response member unreachable Patroni 4.1.5");
+        await browser.WaitForTextAsync("#urgent", Markup);
         Assert.Empty(await browser.Page.QuerySelectorAllAsync("main img"));
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Requests;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
 using HaAgent.Web.Monitoring;
 
@@ -105,7 +106,7 @@ internal static class ActionDryRuns
 
         return Allow(
             "The cluster would be paused. PostgreSQL keeps running on every member.",
-            [.. CheckMembers(cluster), Warn("There is no automatic failover until the cluster is resumed.")],
+            [.. ListFaults(cluster), Warn("There is no automatic failover until the cluster is resumed.")],
             [
                 "The setting pause is added to the dynamic configuration.",
                 "The agents no longer start, stop or promote PostgreSQL by themselves.",
@@ -122,7 +123,7 @@ internal static class ActionDryRuns
 
         return Allow(
             "The cluster would be resumed, and automatic failover would be on again.",
-            [.. CheckMembers(cluster)],
+            [.. ListFaults(cluster)],
             [
                 "The setting pause is removed from the dynamic configuration.",
                 "The agents start any stopped server, and elect a leader if there is none.",
@@ -130,15 +131,13 @@ internal static class ActionDryRuns
         );
     }
 
-    private static IEnumerable<DryRunCheck> CheckMembers(ClusterSnapshot cluster)
-    {
-        yield return cluster.Why.Leader is { } leader ? Ok($"The leader is {leader}.") : Warn("There is no leader.");
-
-        var impaired = cluster.Members.Where(member => member.State is not ("running" or "streaming")).ToList();
-        yield return impaired.Count == 0
-            ? Ok("Every member responds, and PostgreSQL is running.")
-            : Warn($"These members do not respond, or are not running normally: {JoinNames(impaired)}.");
-    }
+    private static IEnumerable<DryRunCheck> ListFaults(ClusterSnapshot cluster) =>
+        cluster
+            .Why.Health.Problems.Where(problem =>
+                !problem.IsAboutSetup && problem.Causes[0].Kind != FindingCatalog.Paused
+            )
+            .Select(problem => Warn(problem.Summary))
+            .DefaultIfEmpty(Ok(cluster.Why.Summary));
 
     private static string JoinNames(IEnumerable<MemberSnapshot> members) =>
         string.Join(", ", members.Select(member => member.Name));

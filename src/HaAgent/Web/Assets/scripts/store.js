@@ -24,6 +24,7 @@ export const state = {
   eventFilter: "all",
   showsAllEvents: false,
   clusterFilter: "",
+  copiedCommand: null,
   /** The action in the open dialog, as actions.js describes it; null if the dialog is closed. */
   action: null,
 };

@@ -41,6 +41,6 @@ function entry({ name, members, has_leader: hasLeader }, ownName) {
         <p><strong>${name}</strong> ${name === ownName ? html`<span class="tag">this cluster</span>` : nothing}</p>
         <p class="muted small">${members.join(", ") || "no members"}</p>
       </div>
-      ${hasLeader ? badge("good", "Has a leader") : badge("critical", "No leader")}
+      ${hasLeader ? badge("neutral", "Has a leader", "leader") : badge("critical", "No leader")}
     </li>`;
 }

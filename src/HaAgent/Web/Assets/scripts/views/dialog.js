@@ -64,19 +64,21 @@ function form({ action, cluster, access }) {
     </form>`;
 }
 
+/** These are radio buttons, because a drop-down list cuts long names off. */
 function memberField(label, action, cluster) {
   const isSwitchover = action.name === "switchover";
   const members = cluster.members.filter(({ role }) => role !== "left" && !(isSwitchover && role.endsWith("leader")));
-  const option = ({ name, role }) =>
-    html`<option value=${name} .selected=${name === action.member}>${name} (${formatRole(role)})</option>`;
-  return html`
-    <label>${label}
-      <select name="member" ?disabled=${action.step === "running"}
-        @change=${(event) => previewAction(action.name, event.target.value || null)}>
-        ${isSwitchover ? html`<option value="">The best candidate</option>` : nothing}
-        ${members.map(option)}
-      </select>
+  const option = (name, text) => html`
+    <label>
+      <input type="radio" name="member" .checked=${name === action.member}
+        @change=${() => previewAction(action.name, name)}>${text}
     </label>`;
+  return html`
+    <fieldset ?disabled=${action.step === "running"}>
+      <legend>${label}</legend>
+      ${isSwitchover ? option(null, "The best candidate") : nothing}
+      ${members.map(({ name, role }) => option(name, `${name} (${formatRole(role)})`))}
+    </fieldset>`;
 }
 
 function dryRun({ step, preview }) {

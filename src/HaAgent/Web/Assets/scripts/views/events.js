@@ -32,6 +32,7 @@ export function eventsPanel({ cluster, journal, hasHistory, eventFilter, showsAl
   const empty = emptyHistory(hasHistory, "neutral", "No events.");
   return panel({ id: "events", title: "Events", subtitle: describeSources(cluster.members), tools }, html`
     ${shown.length > 0 ? html`<ol class="timeline">${shown.map(entry)}</ol>` : empty}
+    ${journal.problems.map((problem) => html`<p class="muted panel-note">The event journal of ${problem}</p>`)}
     ${events.length > INITIAL_COUNT ? toggle(showsAllEvents, events.length) : nothing}`);
 }
 

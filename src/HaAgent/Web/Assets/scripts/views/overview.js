@@ -1,42 +1,25 @@
-// The state of the cluster at a glance: banners, the summary, four figures and the problems.
+// The state of the cluster at a glance: banners, the verdict, the four answers and the components.
 
 import { html, nothing } from "../../vendor/lit-html.js";
-import { formatAge, formatBytes, formatCount, formatDate, formatTime, UNKNOWN } from "../format.js";
+import { formatAge, formatDate, formatTime, UNKNOWN } from "../format.js";
+import { getVerdict, getWorstTone, listDistinct, listFaults, listFindings } from "../health.js";
 import { dataAgeMs, isStale } from "../store.js";
 import { icon } from "./icons.js";
 import { notice } from "./parts.js";
 
-/** Returns the most important fact about the cluster, as { tone, text }. */
-export function assessHealth(state) {
-  const { cluster } = state;
-  if (isStale(state)) {
-    return { tone: "critical", text: "State unknown" };
-  }
+const QUESTIONS = {
+  writes: "Can applications write?",
+  failover: "Would a failover work?",
+  restore: "Could the data be restored?",
+  security: "Is access protected?",
+};
 
-  if (!cluster.is_dcs_available) {
-    return { tone: "critical", text: "DCS unavailable" };
-  }
-
-  if (cluster.why.leader === null) {
-    return { tone: "critical", text: "No leader" };
-  }
-
-  const leaderState = cluster.members.find(({ name }) => name === cluster.why.leader)?.state;
-  if (!["running", "streaming", "in archive recovery"].includes(leaderState)) {
-    return { tone: "critical", text: leaderState ? "Leader not running" : "Leader not responding" };
-  }
-
-  if (cluster.is_paused) {
-    return { tone: "warning", text: "Paused" };
-  }
-
-  if (cluster.why.successors.length === 0) {
-    return { tone: "warning", text: "No failover candidate" };
-  }
-
-  const needsAttention = findProblems(state).length > 0;
-  return needsAttention ? { tone: "warning", text: "Needs attention" } : { tone: "good", text: "Healthy" };
-}
+const ANSWERS = {
+  yes: { tone: "good", text: "Yes" },
+  unknown: { tone: "unknown", text: "Unknown" },
+  at_risk: { tone: "warning", text: "At risk" },
+  no: { tone: "critical", text: "No" },
+};
 
 export function banners(state) {
   const { cluster } = state;
@@ -66,63 +49,67 @@ function dcsBanner({ served_by: servedBy, dcs_last_seen: lastSeen }) {
 
 export function overview(state) {
   const { cluster } = state;
-  const health = assessHealth(state);
-  const problems = findProblems(state);
+  const { tone, text } = getVerdict(state);
+  const answers = cluster.why.health.answers.map((answer) => (isStale(state) ? markOutdated(answer) : answer));
   return html`
     <section class="panel overview" id="overview" aria-label="Overview">
-      <div class="overview-main">
-        <div class="health tone-${health.tone}" role="status">
-          <span class="health-icon">${icon(health.tone)}</span>
-          <div>
-            <h2 id="health">${health.text}</h2>
-            <p class="muted">${cluster.why.summary}</p>
-          </div>
+      <div class="health tone-${tone}" role="status">
+        <span class="health-icon">${icon(tone)}</span>
+        <div>
+          <h2 id="health">${text}</h2>
+          <p class="muted" id="summary">${cluster.why.summary}</p>
         </div>
-        <dl class="figures">${figures(cluster)}</dl>
       </div>
-      ${problems.length > 0 ? problemList(problems) : nothing}
+      <dl class="tiles">${answers.map(answerTile)}</dl>
+      <dl class="tiles">
+        ${componentTile("poolers", "Poolers", describeComponent(cluster, "pooler_"))}
+        ${componentTile("standbys", "Standbys", describeStandbys(cluster))}
+        ${componentTile("archive", "WAL archive", describeComponent(cluster, "archive_"))}
+        ${componentTile("dcs", "DCS", describeComponent(cluster, "dcs_"))}
+      </dl>
     </section>`;
 }
 
-function findProblems({ cluster, journal }) {
-  const journalProblems = journal.problems.map((problem) => `The event journal of ${problem}`);
-  return [...new Set([...cluster.why.findings, ...journalProblems])];
+function markOutdated(answer) {
+  return { ...answer, answer: UNKNOWN, reason: `last known: ${answer.reason}` };
 }
 
-function figures({ why, members, is_dcs_available: isDcsAvailable }) {
-  const absent = isDcsAvailable ? "none" : UNKNOWN;
-  const timeline = members.find(({ name }) => name === why.leader)?.timeline;
-  const standbys = members.filter(({ role }) => !role.endsWith("leader"));
-  const streaming = standbys.filter(({ upstream }) => upstream !== null);
-  const hasSuccessor = why.successors.length > 0;
-  const protection = why.are_commits_protected ? "commits are protected" : "commits are not protected";
-  return [
-    figure("leader", "Leader", why.leader ?? absent, timeline ? `timeline ${timeline}` : ""),
-    figure("successor", "Next leader", why.successors.join(" or ") || absent, hasSuccessor ? "after a failover" : ""),
-    figure("risk", "WAL at risk", formatRisk(why), hasSuccessor ? protection : ""),
-    figure("streaming", "Streaming", `${streaming.length} of ${standbys.length}`, "standbys"),
-  ];
-}
-
-/** Without the leader's position, the figure is a lower bound. */
-function formatRisk({ bytes_at_risk: bytes, leader, members }) {
-  const isLowerBound = bytes > 0 && !members.find(({ name }) => name === leader)?.lsn;
-  return `${isLowerBound ? "≥ " : ""}${formatBytes(bytes)}`;
-}
-
-function figure(id, label, value, detail) {
+function answerTile({ question, severity, answer, reason }) {
+  // A cluster without an archive must not look like one that is down.
+  const tone = answer === "no" && severity !== "critical" ? "warning" : ANSWERS[answer].tone;
   return html`
-    <div class="figure">
-      <dt>${label}</dt>
-      <dd class="figure-value" id=${id} title=${value}>${value}</dd>
-      <dd class="muted small">${detail}</dd>
+    <div class="answer tone-${tone}" id="answer-${question}">
+      <dt>${QUESTIONS[question]}</dt>
+      <dd class="figure-value">${icon(tone)}${ANSWERS[answer].text}</dd>
+      <dd class="small">${reason}</dd>
     </div>`;
 }
 
-function problemList(problems) {
+function componentTile(id, label, { tone = "neutral", text }) {
   return html`
-    <div class="problems tone-warning" id="problems">
-      <h3>${formatCount(problems.length, "problem")}</h3>
-      <ul>${problems.map((problem) => html`<li>${icon("warning")}<span>${problem}</span></li>`)}</ul>
+    <div class="component tone-${tone}" id=${id}>
+      <dt>${icon(tone)}${label}</dt>
+      <dd class="small">${text}</dd>
     </div>`;
+}
+
+/** PostgreSQL reports "streaming" until a broken connection times out, so the faults take precedence. */
+function describeStandbys(cluster) {
+  const standbys = cluster.members.filter(({ role }) => !role.endsWith("leader"));
+  const faults = standbys.flatMap(({ name }) => listFaults(cluster, name));
+  if (faults.length > 0) {
+    return { tone: getWorstTone(faults), text: `problems on ${listDistinct(faults, "member").join(", ")}` };
+  }
+
+  const streaming = standbys.filter(({ state }) => state === "streaming").length;
+  const tone = streaming > 0 && streaming === standbys.length ? "good" : "neutral";
+  return { tone, text: `${streaming} of ${standbys.length} streaming` };
+}
+
+/** A fault hides the confirmed facts, which may be older or come from another member. */
+function describeComponent(cluster, idPrefix) {
+  const findings = [...cluster.why.health.passed, ...listFindings(cluster)].filter(({ id }) => id.startsWith(idPrefix));
+  const faults = findings.filter((finding) => finding.is_fault);
+  const shown = faults.length > 0 ? faults : findings.filter((finding) => !finding.is_silenced);
+  return { tone: getWorstTone(shown), text: listDistinct(shown, "cause").join("; ") || "nothing reported" };
 }

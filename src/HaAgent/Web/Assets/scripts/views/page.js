@@ -1,6 +1,7 @@
 // The whole page, in reading order.
 
 import { html, nothing } from "../../vendor/lit-html.js";
+import { getVerdict } from "../health.js";
 import { isStale } from "../store.js";
 import { clustersPanel } from "./clusters.js";
 import { configPanel } from "./config.js";
@@ -8,9 +9,10 @@ import { actionDialog } from "./dialog.js";
 import { eventsPanel } from "./events.js";
 import { header } from "./header.js";
 import { lagPanel } from "./lag.js";
-import { assessHealth, banners, overview } from "./overview.js";
+import { banners, overview } from "./overview.js";
 import { emptyState } from "./parts.js";
 import { lastLeaderChangePanel } from "./phases.js";
+import { problemsPanel } from "./problems.js";
 import { topologyPanel } from "./topology.js";
 import { whyPanel } from "./why.js";
 
@@ -23,7 +25,7 @@ export function page(state) {
 }
 
 export function pageTitle(state) {
-  return state.cluster ? `${state.cluster.scope}: ${assessHealth(state).text} · HaAgent` : "HaAgent";
+  return state.cluster ? `${state.cluster.scope}: ${getVerdict(state).text} · HaAgent` : "HaAgent";
 }
 
 function content(state) {
@@ -31,6 +33,7 @@ function content(state) {
     <div class="banners" role="alert">${banners(state)}</div>
     <div class="dashboard ${isStale(state) ? "stale" : ""}">
       ${overview(state)}
+      ${problemsPanel(state)}
       <div class="row">${whyPanel(state)}${lastLeaderChangePanel(state)}</div>
       <div class="row">${topologyPanel(state)}${lagPanel(state)}</div>
       <div class="row align-top">

@@ -1,5 +1,5 @@
-// Small templates that several views use. A tone is "good", "warning", "critical", "accent" or "neutral". Each tone
-// comes with an icon or a text, so that color is never the only signal.
+// Small templates that several views use. A tone is "good", "warning", "critical", "unknown", "accent" or "neutral".
+// Each tone comes with an icon or a text, so that color is never the only signal.
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { icon } from "./icons.js";

@@ -2,6 +2,7 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatBytes, formatRole } from "../format.js";
+import { areWritesFailing, getWorstTone, listDistinct, listFaults } from "../health.js";
 import { icon } from "./icons.js";
 import { badge, panel } from "./parts.js";
 
@@ -10,14 +11,26 @@ const LINKS = new Map([
   ["quorum_standby", "quorum"],
 ]);
 
+/** With these findings no WAL arrives, even if PostgreSQL still lists the connection. */
+const BROKEN_LINK_IDS = ["not_streaming", "wal_receiver_hung"];
+
 export function topologyPanel({ cluster }) {
-  const [connected, detached] = buildTrees(cluster.members.map((member) => markDemoted(member, cluster)));
+  const [connected, detached] = buildTrees(cluster.members.map((member) => applyFindings(member, cluster)));
   const subtitle = cluster.is_dcs_available ? "Who streams from whom" : "The roles are the last known ones";
   return panel({ id: "topology", title: "Topology", subtitle }, html`
     <div class="topology" tabindex="0" role="group" aria-label="Replication tree">
       ${connected ? html`<ul class="tree"><li>${subtree(connected)}</li></ul>` : nothing}
       ${detached.length > 0 ? detachedTrees(detached) : nothing}
     </div>`);
+}
+
+function applyFindings(member, cluster) {
+  const faults = listFaults(cluster, member.name);
+  const upstream = faults.some(({ id }) => BROKEN_LINK_IDS.includes(id)) ? null : member.upstream;
+  const isWorking = member.role === "leader"
+    ? member.state === "running" && !areWritesFailing(cluster)
+    : member.state === "streaming";
+  return { ...markDemoted(member, cluster), faults, upstream, isWorking };
 }
 
 /** Without the DCS, the last known leader may have been demoted since. Its own response shows that. */
@@ -70,15 +83,14 @@ function node(member) {
   return html`
     <div class="node role-${member.role}" title=${member.agent ?? nothing}>
       <p class="node-title">
-        ${icon(isLeader(member) ? "leader" : "database")}
-        <span class="member-name" title=${member.name}>${member.name}</span>
+        <span class="member-name">${icon(isLeader(member) ? "leader" : "database")}${member.name}</span>
         <span class="node-role">${formatRole(member.role)}</span>
       </p>
       <p class="muted small">${[member.address, timeline].filter(Boolean).join(" · ")}</p>
       <p class="node-badges">
         ${stateBadge(member)}
+        ${faultBadges(member.faults)}
         ${lag ? html`<span class="muted small">${lag}</span>` : nothing}
-        ${member.is_restart_pending ? badge("warning", "restart pending", "restart") : nothing}
         ${member.agent?.startsWith("Patroni") ? badge("neutral", member.agent) : nothing}
       </p>
     </div>`;
@@ -86,15 +98,23 @@ function node(member) {
 
 function stateBadge(member) {
   if (member.state === null) {
-    return badge("critical", member.role === "left" ? "no member key" : "no response");
+    return badge("unknown", member.role === "left" ? "no member key" : "no response");
   }
 
   if (member.role === "demoted") {
     return badge("critical", "accepts no writes");
   }
 
-  const isNormal = member.state === "streaming" || (isLeader(member) && member.state === "running");
-  return badge(isNormal ? "good" : "warning", member.state);
+  if (member.faults.length > 0 && ["running", "streaming"].includes(member.state)) {
+    return nothing;
+  }
+
+  return badge(member.isWorking ? "good" : "neutral", member.state);
+}
+
+function faultBadges(faults) {
+  return listDistinct(faults, "id").map((id) =>
+    badge(getWorstTone(faults.filter((fault) => fault.id === id)), id.replaceAll("_", " ")));
 }
 
 function isLeader({ role }) {

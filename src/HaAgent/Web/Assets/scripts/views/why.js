@@ -2,16 +2,17 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatBytes, formatRole } from "../format.js";
+import { getWorstTone, listFaults } from "../health.js";
 import { badge, panel, ruleTag } from "./parts.js";
 import { markDemoted } from "./topology.js";
 
-/** The verdicts in the order of the table. */
+/** The verdicts in the order of the table. They describe an election, so only a fault gives one a warning color. */
 const VERDICTS = {
   leader: { tone: "accent", icon: "leader", text: "Leader", detail: "Holds the leader lock." },
-  successor: { tone: "good", icon: "promote", text: "Next leader", detail: "Meets every condition." },
+  successor: { tone: "accent", icon: "promote", text: "Next leader", detail: "Meets every condition of the election." },
   yields: { tone: "neutral", icon: "yields", text: "Would yield" },
-  ineligible: { tone: "warning", icon: "warning", text: "Not eligible" },
-  unknown: { tone: "critical", icon: "unknown", text: "Unknown" },
+  ineligible: { tone: "neutral", icon: "yields", text: "Not eligible" },
+  unknown: { tone: "unknown", icon: "unknown", text: "Unknown" },
 };
 
 export function whyPanel({ cluster }) {
@@ -33,6 +34,7 @@ export function whyPanel({ cluster }) {
 
 function row(member, cluster) {
   const verdict = VERDICTS[member.verdict];
+  const faultTone = getWorstTone(listFaults(cluster, member.name));
   const listed = cluster.members.find(({ name }) => name === member.name);
   const role = listed && markDemoted(listed, cluster).role;
   const conditions = member.failed_conditions;
@@ -42,7 +44,7 @@ function row(member, cluster) {
         <span class="member-name">${member.name}</span>
         <span class="muted small">${formatRole(role)}</span>
       </th>
-      <td class="why-verdict">${badge(verdict.tone, verdict.text, verdict.icon)}</td>
+      <td class="why-verdict">${badge(faultTone ?? verdict.tone, verdict.text, faultTone ?? verdict.icon)}</td>
       <td class="why-lag number">${typeof member.lag_bytes === "number" ? lag(member) : nothing}</td>
       <td class="why-detail">
         ${conditions.length > 0 ? conditions.map(failedCondition) : html`<p>${verdict.detail}</p>`}

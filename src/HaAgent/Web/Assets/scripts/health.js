@@ -1,0 +1,56 @@
+// Reads the agent's assessment of the cluster. The page has no checks of its own.
+
+import { isStale } from "./store.js";
+
+/** The tone of each severity, from the best to the worst. */
+export const TONES = { ok: "good", unknown: "unknown", warning: "warning", critical: "critical" };
+
+/** Returns the headline of the page, as { tone, text }. */
+export function getVerdict(state) {
+  const { status, answers, problems } = state.cluster.why.health;
+  if (isStale(state)) {
+    return { tone: "unknown", text: "State unknown" };
+  }
+
+  if (answers.every(({ answer }) => answer === "yes")) {
+    return { tone: "good", text: "Healthy" };
+  }
+
+  if (areWritesFailing(state.cluster)) {
+    return { tone: "critical", text: "Applications cannot write" };
+  }
+
+  const urgent = problems.filter((problem) => !problem.is_about_setup);
+  if (urgent.some(({ severity }) => severity !== "unknown")) {
+    return { tone: TONES[status], text: "Needs attention" };
+  }
+
+  if (urgent.length > 0 || answers.some(({ severity }) => severity === "unknown")) {
+    return { tone: "unknown", text: "Not fully checked" };
+  }
+
+  return { tone: "neutral", text: `Running, with ${problems.length > 0 ? "setup warnings" : "silenced findings"}` };
+}
+
+export function areWritesFailing({ why }) {
+  return why.health.answers.some(({ question, answer }) => question === "writes" && answer === "no");
+}
+
+/** Returns the findings that are not OK, each cause before its symptoms. A silenced finding is still true. */
+export function listFindings({ why: { health } }) {
+  return [...health.problems.flatMap(({ causes, symptoms }) => [...causes, ...symptoms]), ...health.silenced];
+}
+
+export function listFaults(cluster, memberName) {
+  return listFindings(cluster).filter((finding) => finding.is_fault && finding.member === memberName);
+}
+
+/** Returns the tone of the worst finding; undefined if there is none. */
+export function getWorstTone(findings) {
+  return TONES[Object.keys(TONES).findLast((worst) => findings.some(({ severity }) => severity === worst))];
+}
+
+/** Returns the values of one field of the findings, each once. */
+export function listDistinct(findings, field) {
+  return [...new Set(findings.map((finding) => finding[field]).filter(Boolean))];
+}
