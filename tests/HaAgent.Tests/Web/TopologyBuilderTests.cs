@@ -60,7 +60,9 @@ public class TopologyBuilderTests
         };
         return
         [
-            .. from member in new TopologyBuilder(new(cluster, HaSettings.Default, [.. reports])).Build(cluster.Members)
+            .. from member in new TopologyBuilder(new("demo", cluster, HaSettings.Default, [.. reports])).Build(
+                cluster.Members
+            )
             select $"{member.Name} {member.Role} {member.State} from={member.Upstream} lag={member.ReplayLagBytes}",
         ];
     }

@@ -57,7 +57,7 @@ export function overview(state) {
         <span class="health-icon">${icon(tone)}</span>
         <div>
           <h2 id="health">${text}</h2>
-          <p class="muted" id="summary">${cluster.why.summary}</p>
+          <p class="muted">${cluster.why.summary}</p>
         </div>
       </div>
       <dl class="tiles">${answers.map(answerTile)}</dl>
