@@ -99,6 +99,7 @@ internal static partial class MemberComparison
                 listen_addresses|port|cluster_name|bonjour_name|syslog_ident|log_filename|krb_server_keyfile
                 | primary_\w+|recovery_(target\w*|end_command|min_apply_delay)|restore_command|archive_cleanup_command
                 | synchronous_standby_names|synchronized_standby_slots|hot_standby_feedback
+                | default_transaction_read_only
                 | \w+_(file|dir|directory|directories)
             )\z
             """,

@@ -67,45 +67,7 @@ public sealed record PoolerDiagnosis(
 /// <param name="Server">The <c>HOST:PORT</c> to which the pooler connects.</param>
 public sealed record PoolerDatabase(string Name, string Server, bool IsPaused);
 
-/// <summary>What the local PostgreSQL server has reported.</summary>
-/// <param name="RewindObstacle">Why pg_rewind could not run on this server; null if it could.</param>
-/// <param name="Parameters">The parameters that differ from PostgreSQL's defaults, with secrets masked.</param>
-/// <param name="RoleParameters">The parameters that the configuration sets differently for each role.</param>
-/// <param name="OverriddenParameters">The configured parameters that <c>ALTER SYSTEM</c> overrides.</param>
-public sealed record ServerDiagnosis(
-    bool InRecovery,
-    string? RewindObstacle,
-    long MaxWalBytes,
-    SlotUsage[] Slots,
-    ArchiverState Archiver,
-    ParameterSetting[] Parameters,
-    string[] RoleParameters,
-    string[] OverriddenParameters,
-    string[] PendingRestart
-);
-
 public sealed record ParameterSetting(string Name, string Value);
-
-/// <summary>A replication slot and the WAL that it retains.</summary>
-/// <param name="IsLost">Whether WAL that the slot needs has been removed.</param>
-public sealed record SlotUsage(string Name, bool IsActive, bool IsLost, long RetainedBytes);
-
-/// <summary>The state of WAL archiving.</summary>
-/// <param name="IsActive">Whether <c>archive_mode</c> makes the server archive in its current role.</param>
-/// <param name="HasCommand">Whether <c>archive_command</c> or <c>archive_library</c> is set.</param>
-/// <param name="FailedFile">The file of the last attempt if that attempt failed; otherwise null.</param>
-/// <param name="StalledSeconds">For how long files have been waiting without any file being archived.</param>
-/// <param name="IsEnabled">Whether the server would archive as a primary.</param>
-/// <param name="KeptFiles">The number of files from its time as primary that the agent has yet to archive.</param>
-public sealed record ArchiverState(
-    bool IsActive,
-    bool HasCommand,
-    string? FailedFile,
-    long WaitingFiles,
-    double StalledSeconds,
-    bool IsEnabled = false,
-    int KeptFiles = 0
-);
 
 /// <summary>The space on the file system of a directory.</summary>
 /// <param name="TotalBytes">The used and the available space, without the space that is reserved for root.</param>

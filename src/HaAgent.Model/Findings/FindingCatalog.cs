@@ -76,6 +76,85 @@ public static class FindingCatalog
     public static readonly FindingKind DcsRecordUnreadable = Add("dcs_record_unreadable", Failover);
 
     // PostgreSQL's settings, sessions, slots and archive.
+    public static readonly FindingKind ReadOnly = Add("read_only", Writes);
+    public static readonly FindingKind ReadOnlyRole = Add("read_only_role", Writes, Setup);
+    public static readonly FindingKind CommitsWaiting = Add(
+        "commits_waiting",
+        Writes,
+        None,
+        "lock_queue",
+        "connections_exhausted",
+        "pooler_clients_waiting"
+    );
+    public static readonly FindingKind LockQueue = Add(
+        "lock_queue",
+        Writes,
+        None,
+        "connections_exhausted",
+        "idle_transaction",
+        "pooler_clients_waiting"
+    );
+    public static readonly FindingKind ConnectionsExhausted = Add(
+        "connections_exhausted",
+        Writes,
+        None,
+        "pooler_clients_waiting"
+    );
+    public static readonly FindingKind ConnectionLimit = Add(
+        "connection_limit",
+        Writes,
+        None,
+        "pooler_clients_waiting"
+    );
+    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes);
+    public static readonly FindingKind LibraryMissing = Add("library_missing", Writes, None, "pending_restart");
+    public static readonly FindingKind ConfigFileError = Add("config_file_error", Writes);
+    public static readonly FindingKind IdleTransaction = Add(
+        "idle_transaction",
+        Writes,
+        None,
+        "xmin_horizon",
+        "wraparound"
+    );
+    public static readonly FindingKind PreparedTransaction = Add(
+        "prepared_transaction",
+        Writes,
+        None,
+        "xmin_horizon",
+        "wraparound"
+    );
+    public static readonly FindingKind XminHorizon = Add("xmin_horizon", Writes, None, "wraparound");
+    public static readonly FindingKind Wraparound = Add("wraparound", Writes);
+    public static readonly FindingKind AutovacuumOff = Add("autovacuum_off", Writes, Setup);
+    public static readonly FindingKind ChecksumFailure = Add("checksum_failure", Writes, Risk);
+    public static readonly FindingKind SlotFillsDisk = Add("slot_fills_disk", Writes, Risk, "disk_space");
+    public static readonly FindingKind SlotRetainsWal = Add("slot_retains_wal", Writes);
+    public static readonly FindingKind SlotLost = Add("slot_lost", Failover, None, "not_streaming");
+    public static readonly FindingKind ReplicationLimit = Add(
+        "replication_limit",
+        Failover,
+        Shared,
+        "replication_failed",
+        "replication_login",
+        "not_streaming"
+    );
+    public static readonly FindingKind ReplayBlocked = Add(
+        "replay_blocked",
+        Failover,
+        None,
+        "replay_lag",
+        "replication_lag",
+        "replication_failed",
+        "not_streaming",
+        "not_candidate"
+    );
+    public static readonly FindingKind DelayedCandidate = Add("delayed_candidate", Failover, None, "replay_lag");
+    public static readonly FindingKind ParameterOverridden = Add("parameter_overridden", Failover);
+    public static readonly FindingKind ArchiveFailing = Add("archive_failing", Restore, Decisive, "disk_space");
+    public static readonly FindingKind ArchiveLag = Add("archive_lag", Restore);
+    public static readonly FindingKind ArchiveOff = Add("archive_off", Restore, Setup | Decisive);
+    public static readonly FindingKind ArchiveOnSource = Add("archive_on_source", Restore, Setup);
+    public static readonly FindingKind DurabilityOff = Add("durability_off", Restore, Setup);
 
     // The connections between the members.
 

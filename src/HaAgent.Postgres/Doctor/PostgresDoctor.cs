@@ -4,7 +4,6 @@ using HaAgent.Model.Doctor;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Net;
-using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
@@ -25,28 +24,19 @@ public sealed class PostgresDoctor
 
     public ServerFileReader Files => new(_context);
 
-    /// <summary>Queries the local server. A failure is returned, not thrown.</summary>
-    public async Task<Measurement<ServerDiagnosis>> QueryServerAsync()
+    public ServerChecker Checker => new(_context);
+
+    /// <summary>Reads the local server's parameters. Throws if the server cannot be queried.</summary>
+    public async Task<ComparedParameters> ReadParametersAsync()
     {
-        if (_context.Readings.Latest.Process is not ServerProcess.Running)
+        // Another server may be listening on the port.
+        if (!_context.Readings.Latest.IsRunning)
         {
-            return new(null, "PostgreSQL is not running");
+            throw new InvalidOperationException("PostgreSQL is not running");
         }
 
-        try
-        {
-            var hasRewindTool = UnixFileSystem.IsExecutable(_context.Configuration.GetToolPath("pg_rewind"));
-            await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
-            var keptWalFiles = _context.Readings.Latest.UnarchivedWalFiles;
-            return new(
-                await DoctorQueries.RunAsync(session, _context.Configuration, hasRewindTool, keptWalFiles),
-                null
-            );
-        }
-        catch (Exception e) when (e is NpgsqlException or TimeoutException)
-        {
-            return new(null, $"the query of PostgreSQL failed: {SqlErrors.Describe(e)}");
-        }
+        await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
+        return await DoctorQueries.ReadParametersAsync(session, _context.Configuration);
     }
 
     /// <summary>Describes the queries that block WAL replay, or else why the server could not be queried.</summary>

@@ -13,7 +13,39 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
     /// <summary>The key of the session for work that needs no particular database.</summary>
     private const string DefaultKey = "";
 
+    /// <summary>The server must end a slow query itself, or its backend would outlive the session.</summary>
+    private const string InspectionSettings = """
+        SELECT set_config('lock_timeout', '100ms', false), set_config('statement_timeout', '2s', false),
+               set_config('log_statement', 'none', false), set_config('log_min_duration_statement', '-1', false)
+        """;
+
+    private static readonly TimeSpan InspectionTimeout = TimeSpan.FromSeconds(6);
+
     private readonly ConcurrentDictionary<string, SqlSession> _idle = new();
+    private readonly SemaphoreSlim _inspection = new(1);
+
+    /// <summary>Runs the queries of a check, which then neither wait for locks nor appear in the log.</summary>
+    /// <remarks>Checks take turns. Other work never waits for them, but opens a second session.</remarks>
+    public async Task<T> InspectAsync<T>(Func<SqlSession, Task<T>> inspect)
+    {
+        await _inspection.WaitAsync();
+        try
+        {
+            return await RunAsync(InspectWithSettingsAsync, InspectionTimeout, CancellationToken.None);
+        }
+        finally
+        {
+            _inspection.Release();
+        }
+
+        async Task<T> InspectWithSettingsAsync(SqlSession session)
+        {
+            await session.ExecuteAsync(InspectionSettings);
+            var result = await inspect(session);
+            await session.ExecuteAsync("RESET ALL");
+            return result;
+        }
+    }
 
     /// <summary>Runs the work in a session as from <see cref="ServerContext.ConnectAsync"/>.</summary>
     public async Task<T> RunAsync<T>(
@@ -34,7 +66,12 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
                 session = null;
             }
 
-            session ??= await context.ConnectAsync(timeout, cancellationToken, database);
+            session ??= await context.ConnectAsync(
+                timeout,
+                cancellationToken,
+                database,
+                PostgresConnections.RoutineApplicationName
+            );
             var result = await work(session);
 
             // A replica may need the WAL sender.
@@ -53,7 +90,11 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
     /// <summary>Closes the sessions that would block <c>DROP DATABASE</c> on a primary.</summary>
     public void LeaveSlotDatabases() => Close(_idle.Keys.Except([DefaultKey]));
 
-    public void Dispose() => Close(_idle.Keys);
+    public void Dispose()
+    {
+        Close(_idle.Keys);
+        _inspection.Dispose();
+    }
 
     private bool MayKeep(string? database) =>
         database is null

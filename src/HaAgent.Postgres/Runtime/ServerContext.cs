@@ -162,12 +162,13 @@ internal sealed class ServerContext : IDisposable
     public Task<SqlSession> ConnectAsync(
         TimeSpan timeout,
         CancellationToken cancellationToken,
-        string? database = null
+        string? database = null,
+        string applicationName = PostgresConnections.ApplicationName
     ) =>
         SqlSession.OpenAsync(
             Connections.GetLocalSessionSource(
                 PostmasterPidFile.TryRead(DataDirectory),
-                PostgresConnections.ApplicationName,
+                applicationName,
                 statementTimeoutMs: 0,
                 database
             ),

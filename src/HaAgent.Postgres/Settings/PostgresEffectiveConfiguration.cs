@@ -238,6 +238,10 @@ public sealed class PostgresEffectiveConfiguration
         return result;
     }
 
+    /// <summary>Returns whether <c>postgresql.parameters</c> has a parameter from the DCS, not a local one.</summary>
+    internal bool IsDynamicParameter(string name) =>
+        _parameters.ContainsKey(name) && !ReadMap(Local.Section["parameters"]).ContainsKey(name);
+
     /// <summary>Returns all lines of <c>pg_hba.conf</c>, or null if the agent does not manage the file.</summary>
     public List<string>? GetHbaLines(bool isPrimary, bool isStandbyLeader = false) =>
         ReadLines(ServerSchema.Hba, GetRoleSuffix(isPrimary, isStandbyLeader));

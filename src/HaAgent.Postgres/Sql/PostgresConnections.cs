@@ -24,8 +24,11 @@ internal sealed class PostgresConnections(
     Func<PostgresVersion>? binaryVersion = null
 )
 {
-    /// <summary>The application name of the agent's local sessions, except those of the probe.</summary>
+    /// <summary>The application name of the agent's short-lived sessions.</summary>
     public const string ApplicationName = "HaAgent";
+
+    /// <summary>The application name of the sessions that are kept for the slots and the checks.</summary>
+    public const string RoutineApplicationName = "HaAgent routine";
 
     /// <summary>
     /// The probe uses Patroni's application name, because existing tools and pg_stat_activity filters recognize the
@@ -294,8 +297,13 @@ internal sealed class PostgresConnections(
             .ForAgent(pidFile?.Version ?? default, isSuperuser: true)
             .WithStatementTimeout(statementTimeoutMs);
 
-        // The probe reports the server's synchronous_commit, and commits nothing.
-        settings = applicationName == ProbeApplicationName ? settings.Without("synchronous_commit") : settings;
+        // These sessions report the server's value of the parameter, and write to no table.
+        settings = applicationName switch
+        {
+            ProbeApplicationName => settings.Without("synchronous_commit"),
+            RoutineApplicationName => settings.Without("default_transaction_read_only"),
+            _ => settings,
+        };
         builder.ApplicationName = applicationName;
         builder.Options = settings.ToStartupOptions();
         return builder;

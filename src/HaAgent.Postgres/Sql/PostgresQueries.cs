@@ -9,7 +9,8 @@ namespace HaAgent.Postgres.Sql;
 internal static class PostgresQueries
 {
     private const string OwnApplicationNames =
-        $"'{PostgresConnections.ApplicationName}', '{PostgresConnections.ProbeApplicationName}'";
+        $"'{PostgresConnections.ApplicationName}', '{PostgresConnections.ProbeApplicationName}', "
+        + $"'{PostgresConnections.RoutineApplicationName}'";
 
     /// <summary>Whether the session, its role or its database overrides the row <c>s</c> of pg_settings.</summary>
     private const string IsOverridden =
@@ -22,7 +23,7 @@ internal static class PostgresQueries
         """;
 
     /// <summary>The server-wide value of the row <c>s</c> of pg_settings.</summary>
-    private const string ServerValue =
+    public const string ServerValue =
         $"CASE WHEN {IsOverridden} THEN COALESCE({FileValue}, s.boot_val) ELSE s.setting END";
 
     /// <summary>The sessions <c>a</c> for which WAL replay is waiting, the oldest transaction first.</summary>
@@ -31,7 +32,7 @@ internal static class PostgresQueries
     /// one. A transaction that has just begun is left out, because it will probably end by itself. See "Handling Query
     /// Conflicts" in the PostgreSQL manual. <c>pg_blocking_pids</c> returns nothing for the startup process.
     /// </remarks>
-    private const string FromReplayBlockers = """
+    public const string FromReplayBlockers = """
         FROM pg_stat_activity startup, pg_stat_activity a
         WHERE startup.backend_type = 'startup' AND a.backend_type = 'client backend' AND a.pid <> pg_backend_pid()
           AND (a.xact_start > now() - interval '0.5 s') IS NOT TRUE
@@ -45,14 +46,18 @@ internal static class PostgresQueries
         """;
 
     /// <summary>Identifies the session <c>a</c>, without any text that its client has chosen.</summary>
-    private const string SessionName = "format('process %s (user %s, database %s)', a.pid, a.usename, a.datname)";
+    public const string SessionName = "format('process %s (user %s, database %s)', a.pid, a.usename, a.datname)";
 
     /// <summary>
-    /// Describes each query that blocks WAL replay. The text ends before its first string, which may be secret.
+    /// The query of the session <c>a</c> up to its first string, which may be secret. It also ends before any
+    /// character outside ASCII, because it has the encoding of its own database.
     /// </summary>
+    public const string QueryStart = "regexp_replace(a.query, '(''|[$][^0-9]|[^[:ascii:]]).*', '...')";
+
+    /// <summary>Describes each query that blocks WAL replay.</summary>
     public const string ReplayBlockers = $"""
         SELECT format('%s, application "%s", %s, transaction age %s: %s', {SessionName}, a.application_name, a.state,
-                      date_trunc('second', now() - a.xact_start), regexp_replace(a.query, '(''|[$][^0-9]).*', '...'))
+                      date_trunc('second', now() - a.xact_start), {QueryStart})
         {FromReplayBlockers} LIMIT 10
         """;
 

@@ -98,7 +98,7 @@ internal sealed class CheckRunner(
             .Where(finding => finding.IsFault);
         IEnumerable<object?> parts =
         [
-            (_reloadCount, node.Role, node.State, node.LastReplicationState),
+            (_reloadCount, node.Role, node.State, node.LastReplicationState, node.PendingRestart.Length),
             (node.Cluster?.LeaderName, cluster?.ConfigVersion),
             .. (cluster?.Members ?? []).Select(member => $"{member.Name} {member.Role} {member.State}"),
             .. faults.Select(finding => finding.Id),

@@ -10,6 +10,7 @@ internal sealed class DoctorFeature : IAgentFeature
 {
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {
+        ServerCheckRegistration.Add(services, agent.Postgres);
         services.AddSingleton<NodeDoctor>();
         services.AddSingleton<IRestEndpoints>(provider => new DoctorEndpoints(
             provider.GetRequiredService<NodeDoctor>(),

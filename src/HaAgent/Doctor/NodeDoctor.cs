@@ -13,7 +13,7 @@ namespace HaAgent.Doctor;
 internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBouncerService? pgBouncer = null)
     : IDoctorSource
 {
-    private readonly BlockingProbe<Measurement<ServerDiagnosis>> _server = new(agent.Clock);
+    private readonly BlockingProbe<ComparedParameters> _parameters = new(agent.Clock);
     private readonly BlockingProbe<SupportFile[]> _files = new(agent.Clock);
     private volatile AgentOptions? _reloadedOptions;
 
@@ -24,8 +24,7 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
     public async Task<DiagnosisReply> DiagnoseAsync(NodeStatus status)
     {
         var (startedAt, findings) = (agent.Clock.GetUtcNow(), checks.RunAllAsync());
-        var server = (await _server.RunAsync(agent.Postgres.Doctor.QueryServerAsync)).Value?.Value;
-        var parameters = server is null ? null : new ComparedParameters(server.Parameters, server.RoleParameters);
+        var (parameters, _) = await _parameters.RunAsync(agent.Postgres.Doctor.ReadParametersAsync);
         return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters);
     }
 

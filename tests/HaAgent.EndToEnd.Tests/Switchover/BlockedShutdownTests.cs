@@ -79,6 +79,6 @@ public class BlockedShutdownTests : ClusterTestBase
         Assert.Matches($"{node.Name}: [0-9]+ WAL file", (await Cluster.Ctl.RunAsync(["list"])).ToString());
         var report = (await Cluster.Ctl.RunAsync(["doctor", "--format", "json"])).ToString();
         Assert.Contains("time as primary is not archived yet", report, StringComparison.Ordinal);
-        Assert.Contains("archiving is on, and begins when", report, StringComparison.Ordinal);
+        Assert.DoesNotContain("archive_off", report, StringComparison.Ordinal);
     }
 }
