@@ -51,6 +51,24 @@ public static class PemFiles
         }
     }
 
+    /// <summary>Loads the client certificate of a database user; null if <c>sslcert</c> is not set.</summary>
+    /// <param name="options">The connection options, by libpq keyword.</param>
+    /// <exception cref="ConfigurationException">A file is unusable.</exception>
+    public static SslStreamCertificateContext? LoadLoginCertificate(IReadOnlyDictionary<string, string> options)
+    {
+        if (!options.TryGetValue("sslcert", out var certificate))
+        {
+            return null;
+        }
+
+        var defaultKey = Path.Combine(ServerVerification.DefaultDirectory, "postgresql.key");
+        var key = options.GetValueOrDefault("sslkey")
+            ?? Environment.GetEnvironmentVariable("PGSSLKEY")
+            ?? (File.Exists(defaultKey) ? defaultKey : null);
+        var password = ("sslpassword", options.GetValueOrDefault("sslpassword"));
+        return LoadCertificateWithKey(new("sslcert", certificate), SettingFile.IfSet("sslkey", key), password).Context;
+    }
+
     /// <summary>Loads the CA certificates in a file.</summary>
     /// <exception cref="ConfigurationException">The file is unreadable or contains no certificate.</exception>
     public static X509Certificate2Collection LoadAuthorities(SettingFile file) =>

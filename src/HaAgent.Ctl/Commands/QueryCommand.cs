@@ -104,7 +104,9 @@ internal sealed class QueryCommand : CtlCommand
         var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password") : null;
         var cluster = await context.Dcs.ReadAsync();
         var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!);
-        var target = FindTarget(args, cluster, role, member, password);
+        var target = FindTarget(args, cluster, role, member, password) is { } found
+            ? SuperuserLogin.Apply(found, context)
+            : null;
 
         await WatchLoop.RepeatAsync(context, args, PrintAsync);
 

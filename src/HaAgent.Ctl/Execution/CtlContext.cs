@@ -21,6 +21,10 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
 
     /// <summary>The name under which the program was invoked.</summary>
     public string ProgramName => host.ProgramName;
+
+    /// <inheritdoc cref="CtlHost.IsPatronictl"/>
+    public bool IsPatronictl => host.IsPatronictl;
+
     public Terminal Terminal => host.Terminal;
     public TimeProvider Clock => host.Clock;
 
@@ -142,4 +146,8 @@ internal sealed record CtlHost(
     ICtlSources Sources,
     IQueryRunner Sql,
     InterruptHandler Interrupts
-);
+)
+{
+    /// <summary>Whether to keep Patroni's arguments, exit codes and output, on which existing scripts depend.</summary>
+    public bool IsPatronictl => ProgramName == "patronictl";
+}

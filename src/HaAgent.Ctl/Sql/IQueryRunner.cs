@@ -29,6 +29,9 @@ internal sealed record SqlTarget(
     bool? ExpectedInRecovery
 )
 {
+    /// <summary>The TLS and GSS options of a configured user, by libpq keyword; null for any other user.</summary>
+    public IReadOnlyDictionary<string, string>? Options { get; init; }
+
     public override string ToString() => $"{User}@{Host}:{Port}/{Database}"; // without the password
 }
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Errors;
+using HaAgent.Net;
 using Npgsql;
 
 namespace HaAgent.Ctl.Sql;
@@ -131,7 +132,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
             CommandTimeout = 0, // no timeout; the operator can press Ctrl-C
             Pooling = false,
             Enlist = false,
-            SslMode = ParseSslMode(GetNonEmptyVariable("PGSSLMODE")),
+            SslMode = ParseSslMode(target.Options),
             KerberosServiceName = GetNonEmptyVariable("PGKRBSRVNAME") ?? "postgres",
         };
         var builder = new NpgsqlSlimDataSourceBuilder(settings.ConnectionString);
@@ -139,7 +140,48 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         builder.EnableIntegratedSecurity();
         builder.UseNegotiateOptionsCallback(options => options.RequireMutualAuthentication = true); // as in libpq
         builder.ConfigureTypeLoading(loading => loading.EnableTypeLoading(false)); // all values are read as text
+        if (target.Options is { } configured)
+        {
+            ApplyOptions(builder, target.Host, new(configured));
+        }
+
         return builder.Build();
+    }
+
+    /// <summary>Verifies the server as strictly as the agent does, before the password is sent.</summary>
+    private void ApplyOptions(NpgsqlSlimDataSourceBuilder builder, string host, Dictionary<string, string> options)
+    {
+        foreach (var key in (string[])["sslmode", "sslrootcert", "sslcrl", "sslcrldir"])
+        {
+            if (GetNonEmptyVariable($"PG{key.ToUpperInvariant()}") is { } value)
+            {
+                options.TryAdd(key, value);
+            }
+        }
+
+        var settings = builder.ConnectionStringBuilder;
+        if (Enum.TryParse(options.GetValueOrDefault("channel_binding"), ignoreCase: true, out ChannelBinding binding))
+        {
+            settings.ChannelBinding = binding;
+        }
+
+        if (Enum.TryParse(options.GetValueOrDefault("gssencmode"), ignoreCase: true, out GssEncryptionMode gss))
+        {
+            settings.GssEncryptionMode = gss;
+        }
+
+        var verification = ServerVerification.FromOptions(options);
+        var certificate = settings.SslMode == SslMode.Disable ? null : PemFiles.LoadLoginCertificate(options);
+        settings.SslMode = verification is null ? settings.SslMode : SslMode.Require;
+        builder.UseSslClientAuthenticationOptionsCallback(tls =>
+        {
+            tls.ClientCertificateContext = certificate ?? tls.ClientCertificateContext;
+            if (verification is not null)
+            {
+                tls.RemoteCertificateValidationCallback = (_, server, chain, _) =>
+                    verification.Verify(host, server, chain);
+            }
+        });
     }
 
     private string? GetNonEmptyVariable(string name) => NullIfEmpty(getVariable(name));
@@ -147,8 +189,11 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
     /// <summary>Treats an empty value as not set, as libpq does.</summary>
     private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    private static SslMode ParseSslMode(string? name)
+    private SslMode ParseSslMode(IReadOnlyDictionary<string, string>? options)
     {
+        var (source, name) = options?.GetValueOrDefault("sslmode") is { } configured
+            ? ("sslmode", configured)
+            : ("PGSSLMODE", GetNonEmptyVariable("PGSSLMODE"));
         if (name is null)
         {
             return SslMode.Prefer;
@@ -158,6 +203,6 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         var allowed = string.Join(", ", SslModes.Select(known => known.Name));
         return index >= 0
             ? SslModes[index].Mode
-            : throw new CtlException($"PGSSLMODE = '{name}': it must be one of {allowed}.");
+            : throw new CtlException($"{source} = '{name}': it must be one of {allowed}.");
     }
 }

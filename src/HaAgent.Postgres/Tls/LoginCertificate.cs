@@ -16,21 +16,9 @@ internal static class LoginCertificate
     /// <exception cref="NpgsqlException">A file is unusable.</exception>
     public static SslStreamCertificateContext? Load(IReadOnlyDictionary<string, string> options)
     {
-        if (!options.TryGetValue("sslcert", out var certificate))
-        {
-            return null;
-        }
-
-        var defaultKey = Path.Combine(ServerVerification.DefaultDirectory, "postgresql.key");
-        var key = options.GetValueOrDefault("sslkey")
-            ?? Environment.GetEnvironmentVariable("PGSSLKEY")
-            ?? (File.Exists(defaultKey) ? defaultKey : null);
         try
         {
-            var password = ("sslpassword", options.GetValueOrDefault("sslpassword"));
-            return PemFiles
-                .LoadCertificateWithKey(new("sslcert", certificate), SettingFile.IfSet("sslkey", key), password)
-                .Context;
+            return PemFiles.LoadLoginCertificate(options);
         }
         catch (ConfigurationException e)
         {

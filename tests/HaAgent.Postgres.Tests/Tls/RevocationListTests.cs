@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using HaAgent.Postgres.Tls;
+using HaAgent.Net;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 

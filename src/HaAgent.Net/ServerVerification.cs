@@ -3,9 +3,8 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
 
-namespace HaAgent.Postgres.Tls;
+namespace HaAgent.Net;
 
 /// <summary>Verifies the certificate of a PostgreSQL server as libpq does with the same options.</summary>
 /// <remarks>
@@ -16,7 +15,7 @@ namespace HaAgent.Postgres.Tls;
 /// The value of <c>sslrootcert</c>. <c>system</c> selects the operating system's trust store.
 /// </param>
 /// <param name="VerifiesHostName">Whether the host name is verified, as with <c>verify-full</c>.</param>
-internal sealed record ServerVerification(
+public sealed record ServerVerification(
     string RootFile,
     bool VerifiesHostName,
     string? RevocationFile,

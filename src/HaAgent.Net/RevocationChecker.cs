@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 
-namespace HaAgent.Postgres.Tls;
+namespace HaAgent.Net;
 
 /// <summary>
 /// Checks certificates against the certificate revocation lists (CRLs) in the file <c>sslcrl</c> and in the directory
@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Tls;
 /// As in libpq, an <c>sslcrl</c> file without a CRL has no effect. With <c>sslcrldir</c>, however, a certificate is
 /// rejected if its issuer has no CRL, even if the directory is empty or missing.
 /// </remarks>
-internal sealed partial class RevocationChecker
+public sealed partial class RevocationChecker
 {
     private const string PemLabel = "X509 CRL";
 

@@ -2,7 +2,7 @@ using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Linux;
 
-namespace HaAgent.Postgres.Tls;
+namespace HaAgent.Net;
 
 /// <summary>A certificate revocation list (CRL). See RFC 5280, section 5.1.</summary>
 internal sealed class RevocationList
