@@ -63,10 +63,17 @@ internal static class CtlProgram
 
         var command = CommandRegistry.Find(remaining[0])
             ?? throw new UsageException(command: null, $"No such command '{remaining[0]}'.");
-        var args = ArgumentParser.ParseCommand(command.Spec, remaining[1..]);
+        var spec =
+            host.IsPatronictl && command.Spec.PatronictlArguments is { } arguments
+                ? command.Spec with
+                {
+                    Arguments = arguments,
+                }
+                : command.Spec;
+        var args = ArgumentParser.ParseCommand(spec, remaining[1..]);
         if (args.Has(CommonOptions.Help))
         {
-            await host.Terminal.Out.WriteAsync(new HelpText(host.ProgramName, useColor).Render(command.Spec));
+            await host.Terminal.Out.WriteAsync(new HelpText(host.ProgramName, useColor).Render(spec));
             return Success;
         }
 

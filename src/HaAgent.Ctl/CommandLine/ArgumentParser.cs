@@ -187,10 +187,14 @@ internal sealed class ArgumentParser
         var trailingRequiredCount = specs.Reverse().TakeWhile(argument => argument.Arity == ArgumentArity.One).Count();
         foreach (var argument in specs)
         {
-            var values =
-                argument.Arity == ArgumentArity.Any
-                    ? _arguments[next..Math.Max(next, _arguments.Count - trailingRequiredCount)]
-                    : [.. _arguments.Skip(next).Take(1)];
+            var spare = _arguments.Count - trailingRequiredCount - next;
+            var count = argument.Arity switch
+            {
+                ArgumentArity.One => 1,
+                ArgumentArity.OneOrNone => Math.Min(1, spare),
+                _ => spare,
+            };
+            var values = _arguments.Skip(next).Take(count).ToList();
             if (values.Count == 0 && argument.Arity == ArgumentArity.One)
             {
                 throw CreateError($"Missing argument '{argument.Name}'.");

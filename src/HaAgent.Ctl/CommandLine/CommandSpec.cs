@@ -60,6 +60,9 @@ internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Argu
 
     public CommandExample[] Examples { get; init; } = [];
 
+    /// <summary>The arguments under the name <c>patronictl</c>; null if they are the same.</summary>
+    public ArgumentSpec[]? PatronictlArguments { get; init; }
+
     /// <summary>The exit code for an invalid command line, if code 2 has another meaning for this command.</summary>
     public int? UsageExitCode { get; init; }
 }

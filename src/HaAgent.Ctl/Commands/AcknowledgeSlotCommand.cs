@@ -15,7 +15,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         new(
             "acknowledge-slot",
             "Acknowledge that a logical slot was recreated.",
-            [CommonOptions.Cluster, Slot],
+            [CommonOptions.OptionalCluster, Slot],
             [CommonOptions.Help]
         )
         {

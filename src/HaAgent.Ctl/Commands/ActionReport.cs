@@ -3,17 +3,19 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>
-/// Prints one result line per member for a command that acts on several members, and tracks the members that were
-/// unreachable or timed out.
+/// Prints one result line per member for a command that acts on several members, and tracks the members on which
+/// the action has failed.
 /// </summary>
 internal sealed class ActionReport(CtlContext context)
 {
     private const int FirstErrorStatusCode = 400;
     private readonly List<string> _unreachable = [];
+    private readonly Dictionary<NodeName, bool> _lastRequestFailed = [];
 
     /// <summary>Prints the result of a request, treating any status code below 400 as success.</summary>
     /// <param name="action">The name of the action in the output, such as <c>restart</c>.</param>
@@ -37,6 +39,7 @@ internal sealed class ActionReport(CtlContext context)
     public void Print(Member member, string action, MemberReply response, string? message)
     {
         context.Terminal.WriteLine(message ?? $"Failed: {action} for member {member.Name}, {response.Describe()}");
+        _lastRequestFailed[member.Name] = message is null || response.Status >= FirstErrorStatusCode;
         if (response.Status is null)
         {
             _unreachable.Add(member.Name.Value);
@@ -62,10 +65,15 @@ internal sealed class ActionReport(CtlContext context)
         }
     }
 
-    /// <summary>Fails the command if any member was unreachable.</summary>
+    /// <summary>Fails the command if the action has failed on any member.</summary>
     /// <exception cref="CtlException">At least one member was unreachable or timed out.</exception>
-    public void ThrowIfAnyUnreachable()
+    public void Finish()
     {
+        if (_lastRequestFailed.ContainsValue(true))
+        {
+            context.MarkFailed();
+        }
+
         if (_unreachable.Count > 0)
         {
             var names = string.Join(", ", _unreachable.Distinct());

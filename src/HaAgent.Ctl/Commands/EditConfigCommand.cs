@@ -96,7 +96,11 @@ internal sealed class EditConfigCommand : CtlCommand
             );
         }
 
-        await ChangeValidator.ValidateAsync(context, cluster, before, after);
+        if (!context.IsPatronictl)
+        {
+            await ChangeValidator.ValidateAsync(context, cluster, before, after);
+        }
+
         if (StoredConfig.AreEqual(before, after))
         {
             if (!args.Has(Quiet))
@@ -118,6 +122,10 @@ internal sealed class EditConfigCommand : CtlCommand
             await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
             var outcome = await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version);
             ReportOutcome(context, outcome);
+        }
+        else
+        {
+            context.MarkFailed();
         }
     }
 

@@ -64,8 +64,8 @@ internal sealed partial class EventsCommand : CtlCommand
             [
                 "Merges the journals of the members, oldest event first. Each event names its initiator in brackets. "
                     + "A leader change also shows its cause, and the phases of the gap in writes.",
-                "Members whose events are missing are reported on stderr. The exit status is 1 only if no member "
-                    + "returns a journal. The JSON format is an array or, with --follow, one object per line.",
+                "Members whose events are missing are reported on stderr. The exit status is 1 if an agent does not "
+                    + "return its journal. The JSON format is an array or, with --follow, one object per line.",
             ],
             Examples =
             [
@@ -102,6 +102,11 @@ internal sealed partial class EventsCommand : CtlCommand
         }
 
         Print(context, args, events);
+        if (feed.IsIncomplete)
+        {
+            context.MarkFailed();
+        }
+
         if (args.Has(Follow))
         {
             await FollowAsync(context, feed, batch => Print(context, args, [.. Select(batch)]));

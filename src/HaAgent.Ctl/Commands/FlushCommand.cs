@@ -19,11 +19,12 @@ internal sealed class FlushCommand : CtlCommand
         new(
             "flush",
             "Cancel scheduled restarts or a scheduled switchover.",
-            [CommonOptions.Cluster, CommonOptions.Members, Target],
+            [CommonOptions.OptionalCluster, CommonOptions.Members, Target],
             [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,
+            PatronictlArguments = [CommonOptions.Cluster, CommonOptions.Members, Target],
             Details =
             [
                 "With restart, the command cancels the scheduled restarts of the selected members. With switchover, "
@@ -36,22 +37,13 @@ internal sealed class FlushCommand : CtlCommand
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext context)
-    {
-        var cluster = await context.Dcs.ReadAsync();
-        if (args.GetFirst(Target) == "restart")
-        {
-            await FlushRestartsAsync(args, context, cluster);
-        }
-        else
-        {
-            await FlushSwitchoverAsync(context, cluster);
-        }
-    }
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        args.GetFirst(Target) == "restart" ? FlushRestartsAsync(args, context) : FlushSwitchoverAsync(args, context);
 
-    private static async Task FlushRestartsAsync(ParsedArguments args, CtlContext context, ClusterState cluster)
+    private static async Task FlushRestartsAsync(ParsedArguments args, CtlContext context)
     {
-        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
+        var (cluster, names) = await NameResolver.ResolveAsync(context, args);
+        var members = MemberSelection.PrintAndSelect(context, args, cluster, names);
         await MemberSelection.ConfirmAsync(context, "flush", members);
         var report = new ActionReport(context);
         foreach (var member in members)
@@ -59,11 +51,12 @@ internal sealed class FlushCommand : CtlCommand
             await report.FlushRestartAsync(member, quiet: false);
         }
 
-        report.ThrowIfAnyUnreachable();
+        report.Finish();
     }
 
-    private static async Task FlushSwitchoverAsync(CtlContext context, ClusterState cluster)
+    private static async Task FlushSwitchoverAsync(ParsedArguments args, CtlContext context)
     {
+        var (cluster, _) = await NameResolver.ResolveAsync(context, args);
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
             // Clear the unreadable failover key directly in the DCS, because a member that runs Patroni would respond
@@ -112,6 +105,7 @@ internal sealed class FlushCommand : CtlCommand
                 return true;
             case { Status: 404 }:
                 context.Terminal.WriteLine("Failed: no switchover is scheduled");
+                context.MarkFailed();
                 return true;
             case { Status: { } code }:
                 context.Terminal.WriteLine($"Failed: member={member.Name}, status_code={code}, ({response.Text})");

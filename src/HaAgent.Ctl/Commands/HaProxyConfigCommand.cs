@@ -228,6 +228,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             if (HaProxyMember.From(member, poolerPort) is not { } found)
             {
                 context.Log.Warning($"The member {member.Name} is left out, because it has no usable TCP address.");
+                context.MarkFailed();
                 continue;
             }
 
@@ -289,6 +290,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
             catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
             {
                 context.Log.Warning($"{host} cannot be resolved. Add its address to \"acl member\" by hand.");
+                context.MarkFailed();
             }
         }
 

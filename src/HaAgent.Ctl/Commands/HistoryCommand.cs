@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -39,9 +40,10 @@ internal sealed class HistoryCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var cluster = await context.Dcs.ReadAsync();
+        NameResolver.CheckExists(context, cluster, context.ClusterName);
         if (cluster.IsUnreadable(DcsRecord.History))
         {
-            context.Log.Warning("The history in the DCS is unreadable. The leader will rewrite it");
+            context.MarkFailed("The history in the DCS is unreadable. The leader will rewrite it");
         }
 
         var lines = cluster.History ?? [];

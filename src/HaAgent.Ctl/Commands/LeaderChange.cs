@@ -31,7 +31,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
     private const int TimestampDigits = 5;
 
     private static readonly TimeSpan SlotCopyTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SlotCopyPollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public ClusterState Cluster { get; private set; } = cluster;
     public ClusterConfig Config { get; } = ClusterConfig.From(cluster);
@@ -82,7 +82,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
     public async Task CheckSlotsAsync(string? candidate)
     {
-        if (AllowSlotLoss || Config.Settings is not { } settings)
+        if (AllowSlotLoss || context.IsPatronictl || Config.Settings is not { } settings)
         {
             return;
         }
@@ -96,8 +96,8 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
                 throw new CtlException(problem);
             }
 
-            await context.SleepAsync(SlotCopyPollInterval);
-            remaining -= SlotCopyPollInterval;
+            await context.SleepAsync(PollInterval);
+            remaining -= PollInterval;
             Cluster = await context.Dcs.ReadAsync();
         }
     }
@@ -111,7 +111,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
             && SlotLoss.Describe(Cluster, settings, GetSuccessors(candidate)) is { } loss
         )
         {
-            context.Log.Warning($"With this {action}, {loss}");
+            context.Log.Hint($"With this {action}, {loss}");
         }
     }
 
@@ -156,10 +156,20 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
             case { Status: 200 or 202 } accepted:
                 context.Terminal.WriteLine($"{context.FormatCurrentTime(TimestampDigits)} {accepted.Text}");
                 MemberTable.Print(context, await context.Dcs.ReadAsync());
+                if (accepted.Text.Contains("\" instead of \"", StringComparison.Ordinal))
+                {
+                    context.MarkFailed();
+                }
+
                 break;
             case { Status: not null } refused:
                 context.Terminal.WriteLine(DescribeRefusal(refused));
-                await MemberSurvey.PrintBlockingQueriesAsync(context, Cluster, candidate);
+                context.MarkFailed();
+                if (!context.IsPatronictl)
+                {
+                    await MemberSurvey.PrintBlockingQueriesAsync(context, Cluster, candidate);
+                }
+
                 break;
             case { IsUnsent: false, Text: var reason }:
                 // The member may still be executing the request. Do not fall back to the DCS, because a second request
@@ -236,6 +246,28 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
         );
         await context.Dcs.WriteOrFailAsync(DcsRecord.Failover, request, expected: null, $"the {action} request");
 
+        if (scheduledAt is null && !context.IsPatronictl)
+        {
+            await WaitForNewLeaderAsync(candidate);
+        }
+
         MemberTable.Print(context, Cluster);
+    }
+
+    /// <summary>Polls the DCS, because no member reports the result of a request that was written there.</summary>
+    private async Task WaitForNewLeaderAsync(string? candidate)
+    {
+        var successors = GetSuccessors(candidate);
+        for (var waited = TimeSpan.Zero; waited < RequestTimeout; waited += PollInterval)
+        {
+            await context.SleepAsync(PollInterval);
+            Cluster = await context.Dcs.ReadAsync();
+            if (successors.Contains(Cluster.LeaderName))
+            {
+                return;
+            }
+        }
+
+        context.MarkFailed($"The {action} has not taken place yet. Check with the list command before you try again.");
     }
 }

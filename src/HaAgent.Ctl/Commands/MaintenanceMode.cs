@@ -39,6 +39,7 @@ internal static class MaintenanceMode
         if (response.Status != 200)
         {
             context.Terminal.WriteLine($"Failed: {GetCommandName(pause)} cluster management {response.Describe()}");
+            context.MarkFailed();
         }
         else if (args.Has(Wait))
         {
@@ -63,7 +64,7 @@ internal static class MaintenanceMode
 
             if (waited == TimeSpan.Zero)
             {
-                context.Log.Warning(
+                context.Log.Hint(
                     "The DCS has lost the configuration. Waiting about one ttl for the paused members to restore it"
                 );
             }
@@ -141,6 +142,7 @@ internal static class MaintenanceMode
                 $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"
             )
         );
+        context.MarkFailed();
     }
 
     private static void ReportSuccess(CtlContext context, bool pause) =>

@@ -6,6 +6,7 @@ using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Ctl.Sql;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -76,8 +77,9 @@ internal sealed class QueryCommand : CtlCommand
             Details =
             [
                 "The command connects to the member's host and port. It honors environment variables such as PGUSER, "
-                    + "PGPASSWORD and PGSSLMODE, and the password file. The exit status is 0 even if the statement "
-                    + "fails, so check the output.",
+                    + "PGPASSWORD and PGSSLMODE, and the password file.",
+                "Without -U and PGUSER, it logs in to the configured cluster as postgresql.authentication.superuser, "
+                    + "except under the name patronictl.",
             ],
             Examples =
             [
@@ -134,6 +136,12 @@ internal sealed class QueryCommand : CtlCommand
                 _ => throw new System.Diagnostics.UnreachableException(),
             };
             context.Terminal.Out.Write(text);
+            if (result is not QueryOutcome.Rows)
+            {
+                // The row has only the SQLSTATE, and in JSON and YAML not even that.
+                var error = result is QueryOutcome.Failed failed ? failed.Message : FormatNoConnection(role, member);
+                context.MarkFailed(PrintableText.Escape(error));
+            }
         }
     }
 

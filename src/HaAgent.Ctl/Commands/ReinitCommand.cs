@@ -18,6 +18,10 @@ namespace HaAgent.Ctl.Commands;
 internal sealed class ReinitCommand : CtlCommand
 {
     private const string Action = "reinitialize";
+
+    /// <summary>The server is briefly stopped between the base backup and its start.</summary>
+    private const int MaxStoppedPolls = 30;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>The interval at which <c>pg_basebackup</c> reports its progress.</summary>
@@ -39,16 +43,16 @@ internal sealed class ReinitCommand : CtlCommand
         new(
             "reinit",
             "Reinitialize replicas from a new base backup.",
-            [CommonOptions.Cluster, CommonOptions.Members],
+            [CommonOptions.OptionalCluster, CommonOptions.Members],
             [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,
+            PatronictlArguments = [CommonOptions.Cluster, CommonOptions.Members],
             Details =
             [
                 "Use this command for a replica that can no longer follow the leader. Its data directory is deleted "
-                    + "and recreated. Without a member name, the command prompts for one; with --force and no member "
-                    + "name, it does nothing.",
+                    + "and recreated. Without a member name, the command prompts for one; --force needs a name.",
             ],
             Examples =
             [
@@ -58,8 +62,7 @@ internal sealed class ReinitCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var cluster = await context.Dcs.ReadAsync();
-        var members = await SelectMembersAsync(args, context, cluster);
+        var members = await SelectMembersAsync(args, context);
 
         var report = new ActionReport(context);
         var started = new List<Member>();
@@ -76,25 +79,22 @@ internal sealed class ReinitCommand : CtlCommand
             await WaitForCompletionAsync(context, started);
         }
 
-        report.ThrowIfAnyUnreachable();
+        report.Finish();
     }
 
-    private static async Task<Member[]> SelectMembersAsync(
-        ParsedArguments args,
-        CtlContext context,
-        ClusterState cluster
-    )
+    private static async Task<Member[]> SelectMembersAsync(ParsedArguments args, CtlContext context)
     {
-        var names = args.GetAll(CommonOptions.Members);
-        var members = MemberSelection.PrintAndSelect(
-            context,
-            cluster,
-            new MemberFilter("replica", names, IsRoleImplied: true)
-        );
+        var (cluster, names) = await NameResolver.ResolveAsync(context, args);
+        var members = MemberSelection.PrintAndSelect(context, args, cluster, names, impliedRole: "replica");
         if (names.Length == 0)
         {
             // Unlike the other commands, do not default to all members, because reinitialization deletes data.
             members = context.IsForced ? [] : [await PromptForMemberAsync(context, members)];
+        }
+
+        if (members.Length == 0)
+        {
+            context.MarkFailed("Nothing was reinitialized. With --force, name the members.");
         }
 
         await MemberSelection.ConfirmAsync(context, Action, members);
@@ -148,7 +148,8 @@ internal sealed class ReinitCommand : CtlCommand
     {
         // Both progress messages use patronictl's wording.
         var printedCount = 0;
-        var isInteractive = AnsiColor.SupportsEscapes(context.Terminal, context.GetVariable);
+        var stoppedPolls = waitingFor.ToDictionary(member => member.Name, _ => 0);
+        var isInteractive = !context.IsPatronictl && AnsiColor.SupportsEscapes(context.Terminal, context.GetVariable);
         var bars = waitingFor.ToDictionary(
             member => member.Name,
             member => new ProgressBar(member.Name.Value, context.Clock)
@@ -171,14 +172,31 @@ internal sealed class ReinitCommand : CtlCommand
                 var response = await context.Api.SendAsync(HttpMethod.Get, member, "patroni");
                 var status = MemberReport.Parse(NodeName.None, response.Text);
                 UpdateProgress(bars[member.Name], status);
-                if (status.State is { } state && WireFormat.ParseState(state) != PostgresState.CreatingReplica)
+                var state = status.State is { } text ? WireFormat.ParseState(text) : PostgresState.CreatingReplica;
+                var isComplete = context.IsPatronictl || state is PostgresState.Starting or PostgresState.Running;
+                if (state == PostgresState.CreatingReplica)
+                {
+                    stoppedPolls[member.Name] = 0;
+                }
+                else if (isComplete || ++stoppedPolls[member.Name] > MaxStoppedPolls)
                 {
                     display.Show([]);
-                    context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
+                    PrintResult(context, member, isComplete ? null : status.Problem ?? status.State);
                     waitingFor.Remove(member);
                 }
             }
         }
+    }
+
+    private static void PrintResult(CtlContext context, Member member, string? problem)
+    {
+        if (problem is null)
+        {
+            context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
+            return;
+        }
+
+        context.MarkFailed($"PostgreSQL has not started on {member.Name}: {PrintableText.Escape(problem)}");
     }
 
     /// <remarks>Only <c>pg_basebackup</c> reports a total. Otherwise the agent measures the directory.</remarks>

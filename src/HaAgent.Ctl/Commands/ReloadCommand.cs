@@ -14,11 +14,12 @@ internal sealed class ReloadCommand : CtlCommand
         new(
             "reload",
             "Reload the local configuration of members.",
-            [CommonOptions.Cluster, CommonOptions.Members],
+            [CommonOptions.OptionalCluster, CommonOptions.Members],
             [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.MemberManagement,
+            PatronictlArguments = [CommonOptions.Cluster, CommonOptions.Members],
             Details =
             [
                 "Each member rereads its configuration file within loop_wait seconds. The list command then shows "
@@ -29,8 +30,8 @@ internal sealed class ReloadCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var cluster = await context.Dcs.ReadAsync();
-        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
+        var (cluster, names) = await NameResolver.ResolveAsync(context, args);
+        var members = MemberSelection.PrintAndSelect(context, args, cluster, names);
         await MemberSelection.ConfirmAsync(context, "reload", members);
         var loopWait = ClusterConfig.From(cluster).LoopWaitSeconds;
         var report = new ActionReport(context);
@@ -40,7 +41,7 @@ internal sealed class ReloadCommand : CtlCommand
             report.Print(member, "reload", response, DescribeResponse(member, response, loopWait));
         }
 
-        report.ThrowIfAnyUnreachable();
+        report.Finish();
     }
 
     private static string? DescribeResponse(Member member, MemberReply response, int loopWait) =>

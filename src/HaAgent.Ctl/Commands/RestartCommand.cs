@@ -51,7 +51,7 @@ internal sealed class RestartCommand : CtlCommand
         new(
             "restart",
             "Restart PostgreSQL on members, now or at a scheduled time.",
-            [CommonOptions.Cluster, CommonOptions.Members],
+            [CommonOptions.OptionalCluster, CommonOptions.Members],
             [
                 CommonOptions.Group,
                 CommonOptions.Role,
@@ -67,12 +67,13 @@ internal sealed class RestartCommand : CtlCommand
         )
         {
             Topic = CommandTopic.MemberManagement,
+            PatronictlArguments = [CommonOptions.Cluster, CommonOptions.Members],
             Details =
             [
                 "Without --force, the command prompts for --scheduled and --pg-version if they are not given.",
                 "If the restart is scheduled, the member's agent stores the schedule. "
                     + "The \"list\" command shows it, and the \"flush\" command cancels it.",
-                "The exit status is 0 even if a member refuses, so check the output for \"Success\".",
+                "It is not a failure if --pending or --pg-version leaves nothing to restart.",
             ],
             Examples =
             [
@@ -90,14 +91,15 @@ internal sealed class RestartCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var cluster = await context.Dcs.ReadAsync();
-        var members = MemberSelection.PrintAndSelect(context, cluster, MemberFilter.From(args));
+        var (cluster, names) = await NameResolver.ResolveAsync(context, args);
+        var members = MemberSelection.PrintAndSelect(context, args, cluster, names);
 
         var question = $"When should the restart take place (e.g. {ScheduleText.FormatExample(context.Clock)}) ";
         var scheduledAt = ScheduleText.Parse(await context.GetOrAskAsync(Scheduled, question, "now"), context.Clock);
-        members = FilterMembers(context, args, members, isImmediate: scheduledAt is null);
-        if (members.Length == 0)
+        members = FilterMembers(args, members, isImmediate: scheduledAt is null);
+        if (members.Length == 0 && !context.IsPatronictl)
         {
+            context.Log.Warning("None of the selected members has a pending restart: nothing to do");
             return;
         }
 
@@ -115,15 +117,11 @@ internal sealed class RestartCommand : CtlCommand
     /// Returns the members that remain after applying <c>--pending</c> and <c>--any</c>. For a scheduled restart,
     /// <c>--pending</c> is not applied here, because each member evaluates that condition when the restart is due.
     /// </summary>
-    private static Member[] FilterMembers(CtlContext context, ParsedArguments args, Member[] members, bool isImmediate)
+    private static Member[] FilterMembers(ParsedArguments args, Member[] members, bool isImmediate)
     {
         if (args.Has(Pending) && isImmediate)
         {
             members = [.. members.Where(member => member.PendingRestart)];
-            if (members.Length == 0)
-            {
-                context.Log.Warning("None of the selected members has a pending restart: nothing to do");
-            }
         }
 
         return args.Has(Any) && members.Length > 0 ? [members[Random.Shared.Next(members.Length)]] : members;
@@ -191,12 +189,22 @@ internal sealed class RestartCommand : CtlCommand
                 request,
                 CtlMemberClient.LongOperationTimeout
             );
+            if (!context.IsPatronictl && NeedsNoRestart(member, response))
+            {
+                context.Terminal.WriteLine($"Skipped: member {member.Name} does not need a restart");
+                continue;
+            }
+
             report.Print(member, "restart", response, DescribeResponse(member, response));
             await context.Terminal.Out.FlushAsync(); // the next restart may take minutes
         }
 
-        report.ThrowIfAnyUnreachable();
+        report.Finish();
     }
+
+    /// <summary>A stopped server also fails the condition of <c>--pg-version</c>, whatever its version is.</summary>
+    private static bool NeedsNoRestart(Member member, MemberReply response) =>
+        member.IsRunning && response is { Status: 503, Text: "restart conditions are not satisfied" };
 
     private static string? DescribeResponse(Member member, MemberReply response) =>
         response switch

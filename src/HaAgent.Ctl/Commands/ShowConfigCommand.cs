@@ -23,9 +23,12 @@ internal sealed class ShowConfigCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         var cluster = await context.Dcs.ReadAsync();
-        if (cluster.Config is { } config)
+        if (cluster.Config is not { } config)
         {
-            context.Terminal.WriteLine(StoredConfig.ToYaml(StoredConfig.Parse(config)));
+            context.MarkFailed($"The config key does not exist in the cluster {context.ClusterName}");
+            return;
         }
+
+        context.Terminal.WriteLine(StoredConfig.ToYaml(StoredConfig.Parse(config)));
     }
 }

@@ -57,8 +57,6 @@ internal sealed class SwitchoverCommand : CtlCommand
                 "The leader shuts down cleanly before the candidate is promoted, so no committed transaction is lost. "
                     + "The command prompts for the leader, the candidate and the time unless they are given as options.",
                 "A candidate that lacks a usable copy of a permanent logical slot is refused, even with --force.",
-                "The exit status is 0 even if the cluster refuses, so check the output for "
-                    + "\"Successfully switched over\".",
             ],
             Examples =
             [

@@ -1,5 +1,6 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -20,14 +21,14 @@ internal sealed class VersionCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Inspection,
-            Details = ["Without a cluster name, the command reads no configuration and contacts no member."],
+            Details = ["Without any name, the command reads no configuration and contacts no member."],
             Examples = [new CommandExample("version batman", "Show the agent and PostgreSQL versions of each member.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
         context.Terminal.WriteLine(
-            context.ProgramName == "patronictl"
+            context.IsPatronictl
                 ? $"patronictl version {ProductVersion.Patroni}"
                 : $"haagentctl version {ProductVersion.Current}"
         );
@@ -37,8 +38,7 @@ internal sealed class VersionCommand : CtlCommand
         }
 
         context.Terminal.WriteLine("");
-        var cluster = await context.Dcs.ReadAsync();
-        var memberNames = args.GetAll(CommonOptions.Members);
+        var (cluster, memberNames) = await NameResolver.ResolveAsync(context, args);
         foreach (var member in cluster.Members)
         {
             if (member.ApiUrl is not null && (memberNames.Length == 0 || memberNames.Contains(member.Name.Value)))
@@ -55,14 +55,16 @@ internal sealed class VersionCommand : CtlCommand
         var status = MemberReport.Parse(NodeName.None, response.Text);
         if (status.Document.GetText("patroni", "version") is not { } version)
         {
+            context.MarkFailed();
             return response.Status is null
                 ? $"failed to get version: {response.Text}"
                 : $"failed to get version: not a status document: {response.Text}";
         }
 
         // HaAgent's version is last, so that Patroni's fields keep their positions for scripts.
+        var agent = context.IsPatronictl ? null : status.Document.GetText("haagent", "version");
         return $"Patroni {version}"
             + (status.ServerVersion is { } server ? $" PostgreSQL {server}" : "")
-            + (status.Document.GetText("haagent", "version") is { } agent ? $" (HaAgent {agent})" : "");
+            + (agent is not null ? $" (HaAgent {agent})" : "");
     }
 }

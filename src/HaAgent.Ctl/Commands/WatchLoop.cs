@@ -49,6 +49,7 @@ internal static class WatchLoop
         if (names.Length == 0)
         {
             context.Log.Warning("Listing members: No cluster names were provided");
+            context.MarkFailed();
             return;
         }
 
@@ -60,7 +61,8 @@ internal static class WatchLoop
             foreach (var name in names)
             {
                 var cluster = await context.GetDcs(name).ReadAsync();
-                tables.Add(MemberTable.Render(cluster, name, format, extended, context.UseColor));
+                NameResolver.CheckExists(context, cluster, name);
+                tables.Add(MemberTable.Render(context, cluster, name, format, extended));
             }
 
             // Clear the screen only now, so that it is not blank during a slow DCS read.

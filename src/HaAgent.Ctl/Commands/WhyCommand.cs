@@ -15,8 +15,6 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>why</c>: explains what each member is doing, and who would be promoted.</summary>
 internal sealed class WhyCommand : CtlCommand
 {
-    private static readonly ArgumentSpec MemberName = new("MEMBER_NAME", ArgumentArity.OneOrNone);
-
     private static readonly OptionSpec Format = CommonOptions.Format with
     {
         Choices = ["pretty", "json", "yaml", "yml"],
@@ -26,7 +24,7 @@ internal sealed class WhyCommand : CtlCommand
         new(
             "why",
             "Explain what each member is doing, and who would be promoted.",
-            [CommonOptions.OptionalCluster, MemberName],
+            [CommonOptions.OptionalCluster, CommonOptions.Members],
             [Format, CommonOptions.Help]
         )
         {
@@ -36,9 +34,7 @@ internal sealed class WhyCommand : CtlCommand
                 "Shows the rule behind each member's last decision, the member that would be promoted if the leader's "
                     + "host failed now, and the WAL that would be lost. For every other member, it shows each failed "
                     + "condition with its actual value and its limit.",
-                "A single name is taken as a member of the configured cluster if there is such a member, and otherwise "
-                    + "as a cluster. If the DCS is unavailable, the command shows what the agents report, and its "
-                    + "exit status is 1.",
+                "If the DCS is unavailable, the command shows what the agents report, and its exit status is 1.",
             ],
             Examples =
             [
@@ -50,47 +46,19 @@ internal sealed class WhyCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
-        var (first, second) = (args.GetFirst(CommonOptions.OptionalCluster), args.GetFirst(MemberName));
-        var scope = context.Settings.Scope;
-        var mayBeMember = second is null && first is not null && scope is not null && first != scope;
-        var (clusterName, member) = mayBeMember ? (scope!, first) : (context.ClusterName, second);
-        var cluster = await ReadOrExplainFailureAsync(args, context, clusterName);
-        if (mayBeMember && !HasMember(cluster, member))
-        {
-            // The name is not null, because it may be a member.
-            var other = await ReadOrExplainFailureAsync(args, context, first!);
-            (cluster, clusterName, member) = Exists(other) ? (other, first!, null) : (cluster, clusterName, member);
-        }
-
-        if (!Exists(cluster))
-        {
-            throw new CtlException($"The DCS has no cluster {clusterName}. Check the name and the namespace setting.");
-        }
-
-        if (member is not null && !HasMember(cluster, member))
-        {
-            var names = string.Join(", ", cluster.Members.Select(known => known.Name));
-            throw new CtlException(
-                $"Cluster {clusterName} has no member {PrintableText.Escape(member)}. A member whose agent is down has no key in the DCS. The members are: {names}."
-            );
-        }
-
-        var explanation = ClusterExplainer.Explain(await MemberSurvey.CollectAsync(context, cluster, clusterName));
+        var (cluster, names) = await NameResolver.ResolveAsync(context, args, name =>
+            ReadOrExplainFailureAsync(args, context, name)
+        );
+        var explanation = ClusterExplainer.Explain(await MemberSurvey.CollectAsync(context, cluster));
         Print(
             args,
             context,
             explanation with
             {
-                Members = explanation.Members.RemoveAll(shown => member is not null && shown.Name != member),
+                Members = explanation.Members.RemoveAll(shown => names.Length > 0 && !names.Contains(shown.Name)),
             }
         );
     }
-
-    private static bool Exists(ClusterState cluster) =>
-        cluster is not { Initialize: null, Config: null, Leader: null, Members.IsEmpty: true };
-
-    private static bool HasMember(ClusterState cluster, string? name) =>
-        cluster.LeaderName.Value == name || cluster.FindMember(new NodeName(name ?? "")) is not null;
 
     /// <summary>Reads the cluster. If the DCS is unavailable, prints what the agents report, and throws.</summary>
     private static async Task<ClusterState> ReadOrExplainFailureAsync(

@@ -20,6 +20,9 @@ internal sealed class EventFeed(MemberClient api, CtlLog log, TimeProvider clock
     /// <summary>Whether any member has returned its journal.</summary>
     public bool HasAnyResponse { get; private set; }
 
+    /// <summary>Whether a member that keeps a journal has failed to return it.</summary>
+    public bool IsIncomplete { get; private set; }
+
     public bool Contains(string member) => _sources.ContainsKey(member);
 
     /// <summary>Adds or updates members. A member that has left is kept, because its agent may still respond.</summary>
@@ -55,6 +58,7 @@ internal sealed class EventFeed(MemberClient api, CtlLog log, TimeProvider clock
 
             (source.Request, source.Problem, source.Cursor) = (null, problem, page?.Cursor ?? source.Cursor);
             pages.AddRange(page is null ? [] : [page]);
+            IsIncomplete |= page is null && source.Member.RunsHaAgent;
         }
 
         HasAnyResponse |= pages.Count > 0;

@@ -36,7 +36,8 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
 
     /// <inheritdoc cref="AnsiColor.IsEnabled"/>
     public bool UseColor => AnsiColor.IsEnabled(Terminal, GetVariable);
-    public CtlLog Log { get; } = new(host.Terminal.Error, host.Clock, host.GetVariable);
+    public CtlLog Log { get; } =
+        new(host.Terminal.Error, host.Clock, host.GetVariable) { OmitsHints = host.IsPatronictl };
     public Prompter Prompts { get; } = new(host.Terminal, host.Interrupts.Token);
     public InterruptHandler Interrupts => host.Interrupts;
     public IQueryRunner Sql => host.Sql;
@@ -67,13 +68,29 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
     public ClusterDcs Dcs => GetDcs(ClusterName);
 
     /// <summary>The cluster named on the command line, or else the <c>scope</c> setting.</summary>
-    public string ClusterName =>
-        args.GetFirst(CommonOptions.Cluster)
-        ?? args.GetFirst(CommonOptions.OptionalCluster)
-        ?? Settings.Scope
-        ?? throw new CtlException(
-            "No cluster name was given and the configuration has no scope. Name the cluster, or set scope."
-        );
+    public string ClusterName
+    {
+        get =>
+            field
+            ?? args.GetFirst(CommonOptions.Cluster)
+            ?? args.GetFirst(CommonOptions.OptionalCluster)
+            ?? Settings.Scope
+            ?? throw new CtlException(
+                "No cluster name was given and the configuration has no scope. Name the cluster, or set scope."
+            );
+        set;
+    }
+
+    /// <summary>Sets exit code 1 after a failure that <c>patronictl</c> ignores. The command continues.</summary>
+    /// <param name="error">The message for stderr; null if the output already shows the failure.</param>
+    public void MarkFailed(string? error = null)
+    {
+        if (!IsPatronictl)
+        {
+            ExitCode = 1;
+            Terminal.Error.Write(error is null ? "" : $"Error: {error}\n");
+        }
+    }
 
     /// <summary>Formats the current local time. The fractional seconds are truncated, not rounded.</summary>
     public string FormatCurrentTime(int fractionalDigits = 0)

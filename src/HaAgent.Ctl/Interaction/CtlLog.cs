@@ -14,6 +14,17 @@ internal sealed class CtlLog(TextWriter error, TimeProvider clock, Func<string, 
         "HAAGENT_LOG_LEVEL",
     ];
 
+    public bool OmitsHints { get; init; }
+
+    /// <summary>Writes a warning that Patroni's client does not have, unless <see cref="OmitsHints"/> is set.</summary>
+    public void Hint(string message)
+    {
+        if (!OmitsHints)
+        {
+            Warning(message);
+        }
+    }
+
     public void Warning(string message)
     {
         if (!AreWarningsSuppressed)

@@ -14,9 +14,11 @@ internal static class GeneralHelp
     [
         "Clusters are read from the distributed configuration store (DCS) named in the configuration file. You can "
             + "use the agent's configuration file. An optional cluster name defaults to the scope setting.",
+        "Member names may be given without the cluster name. A name that is unknown or ambiguous is an error.",
         "Commands that change a cluster ask for confirmation. In scripts, use --force; otherwise the command aborts "
             + "when its input ends.",
-        "When the program is invoked as patronictl, it uses that name in its messages.",
+        "When the program is invoked as patronictl, it has Patroni's arguments, output and exit codes. In particular, "
+            + "it exits with 0 if a member refuses a request.",
     ];
 
     public static readonly (CommandTopic Topic, string Title)[] Topics =
@@ -55,11 +57,8 @@ internal static class GeneralHelp
 
     public static readonly (string Code, string Description)[] ExitCodes =
     [
-        ("0", "The command ran. A member may still have refused the request, so scripts must check the output."),
-        (
-            "1",
-            "The command failed (\"Error: ...\" on stderr), or was aborted by Ctrl-C or end of input (\"Aborted!\")."
-        ),
+        ("0", "The command succeeded, or there was nothing to do."),
+        ("1", "The command failed, at least on one member, or it was refused or aborted, or its result is unknown."),
         ("2", "The command line is invalid."),
     ];
 

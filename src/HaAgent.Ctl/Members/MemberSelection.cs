@@ -37,31 +37,48 @@ internal static class MemberSelection
             ? WithRole(cluster, role ?? "any")
             : cluster.Members.Where(candidate => candidate.Name.Value == member);
 
-    /// <summary>Prints the member table and returns the members that match the filter.</summary>
-    /// <exception cref="CtlException">No member matches.</exception>
-    public static Member[] PrintAndSelect(CtlContext context, ClusterState cluster, MemberFilter filter)
+    /// <summary>Prints the member table and returns the members that the names and the role select.</summary>
+    /// <param name="names">If empty, all members with the role match.</param>
+    /// <param name="impliedRole">The role of a command that has no <c>--role</c>.</param>
+    /// <exception cref="CtlException">No member matches, or the selection may not be the intended one.</exception>
+    public static Member[] PrintAndSelect(
+        CtlContext context,
+        ParsedArguments args,
+        ClusterState cluster,
+        string[] names,
+        string? impliedRole = null
+    )
     {
-        var membersWithRole = WithRole(cluster, filter.Role);
-        if (membersWithRole.Length == 0 && filter.Names.Length == 0)
+        var role = impliedRole ?? args.GetText(CommonOptions.Role);
+        if (role is null && names.Length == 0 && args.GetFirst(CommonOptions.OptionalCluster) is { } onlyName)
+        {
+            RejectPossibleMemberName(context, cluster, onlyName);
+        }
+
+        role ??= "any";
+        var membersWithRole = WithRole(cluster, role);
+        if (membersWithRole.Length == 0 && names.Length == 0)
         {
             // patronictl prints this message even if the cluster has members with other roles.
             throw new CtlException($"{context.ClusterName} cluster doesn't have any members");
         }
 
         MemberTable.Print(context, cluster);
-        if (filter.Names.Length == 0)
+        if (names.Length == 0)
         {
             return membersWithRole;
         }
 
-        Member[] selected = [.. membersWithRole.Where(member => filter.Names.Contains(member.Name.Value))];
+        Member[] selected = [.. membersWithRole.Where(member => names.Contains(member.Name.Value))];
         if (selected.Length == 0)
         {
-            var role = filter.IsRoleImplied ? filter.Role : $"'{filter.Role}'";
-            throw new CtlException($"No {role} among provided members");
+            throw new CtlException($"No {impliedRole ?? $"'{role}'"} among provided members");
         }
 
-        return selected;
+        var skipped = names.Except(selected.Select(member => member.Name.Value)).FirstOrDefault();
+        return skipped is null || args.Has(CommonOptions.Role) || context.IsPatronictl
+            ? selected
+            : throw new CtlException($"This command cannot be applied to the leader {skipped}. Nothing was changed.");
     }
 
     /// <summary>Asks the operator to confirm an action on the members.</summary>
@@ -73,6 +90,24 @@ internal static class MemberSelection
     public static string JoinNames(IEnumerable<Member> members) =>
         string.Join(", ", members.Select(member => member.Name));
 
+    /// <summary>
+    /// Keeps a name that was meant as one member from selecting a whole cluster without a confirmation. The member's
+    /// name may be mistyped, or its key may have expired.
+    /// </summary>
+    private static void RejectPossibleMemberName(CtlContext context, ClusterState cluster, string name)
+    {
+        if (
+            context is { IsPatronictl: false, IsForced: true, Settings.Scope: { } scope }
+            && (name != scope || NameResolver.HasMember(cluster, name))
+        )
+        {
+            throw new CtlException(
+                $"{name} could mean a cluster or a member. For all members of cluster {name}, add \"--role any\". "
+                    + $"For one member, write \"{scope} {name}\"."
+            );
+        }
+    }
+
     private static bool HasRole(string role, Member member, bool isLeader) =>
         role switch
         {
@@ -83,14 +118,4 @@ internal static class MemberSelection
             "replica" or "standby" => !isLeader,
             _ => throw new UnreachableException(),
         };
-}
-
-/// <summary>The role and the member names given on the command line.</summary>
-/// <param name="Names">If empty, all members with the role match.</param>
-/// <param name="IsRoleImplied">Whether the role is implied by the command instead of given with <c>--role</c>.</param>
-internal sealed record MemberFilter(string Role, string[] Names, bool IsRoleImplied = false)
-{
-    /// <summary>Reads the filter from <c>--role</c> and the member name arguments.</summary>
-    public static MemberFilter From(ParsedArguments args) =>
-        new(args.GetText(CommonOptions.Role) ?? "any", args.GetAll(CommonOptions.Members));
 }

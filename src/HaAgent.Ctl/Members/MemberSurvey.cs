@@ -13,13 +13,12 @@ internal static class MemberSurvey
     private const int MaxQueryLength = 500;
 
     /// <summary>Polls the members of a cluster for the election forecast.</summary>
-    /// <param name="scope">The name of the cluster, if it is not the one on the command line.</param>
-    public static Task<ClusterSurvey> CollectAsync(CtlContext context, ClusterState cluster, string? scope = null)
+    public static Task<ClusterSurvey> CollectAsync(CtlContext context, ClusterState cluster)
     {
         var config = ClusterConfig.From(cluster);
         var settings = (config.Settings ?? HaSettings.Default) with { Pause = config.Modes.IsPaused };
         return ClusterSurvey.CollectAsync(
-            scope ?? context.ClusterName,
+            context.ClusterName,
             cluster,
             settings,
             member => FetchAsync(context, member),

@@ -26,34 +26,42 @@ internal sealed class MemberTable
     private readonly string _clusterName;
     private readonly bool _extended;
     private readonly bool _useColor;
+    private readonly bool _isPatronictl;
     private readonly IReadOnlyList<ListedMember> _members;
     private readonly IReadOnlyList<ListedMember> _membersWithHost;
 
-    private MemberTable(ClusterState cluster, string clusterName, OutputFormat format, bool extended, bool useColor)
+    private MemberTable(
+        ClusterState cluster,
+        string clusterName,
+        OutputFormat format,
+        bool extended,
+        CtlContext context
+    )
     {
         _cluster = cluster;
         _config = ClusterConfig.From(cluster);
         _clusterName = clusterName;
         _format = format;
         _extended = extended;
-        _useColor = useColor;
+        _isPatronictl = context.IsPatronictl;
+        _useColor = context.UseColor && !_isPatronictl;
         _members = [.. cluster.Members.Select(member => new ListedMember(member, cluster, _config.Modes))];
         _membersWithHost = [.. _members.Where(member => member.Address is not null)];
     }
 
     /// <summary>Prints the table of the command's cluster.</summary>
     public static void Print(CtlContext context, ClusterState cluster, OutputFormat format = OutputFormat.Pretty) =>
-        context.Terminal.Out.Write(Render(cluster, context.ClusterName, format, useColor: context.UseColor));
+        context.Terminal.Out.Write(Render(context, cluster, context.ClusterName, format));
 
     public static string Render(
+        CtlContext context,
         ClusterState cluster,
         string clusterName,
         OutputFormat format = OutputFormat.Pretty,
-        bool extended = false,
-        bool useColor = false
+        bool extended = false
     )
     {
-        var table = new MemberTable(cluster, clusterName, format, extended, useColor);
+        var table = new MemberTable(cluster, clusterName, format, extended, context);
         return table.RenderRows() + (format.IsTable() ? table.RenderFooter() : "");
     }
 
@@ -133,6 +141,11 @@ internal sealed class MemberTable
         if (IsColumnShown(member => member.Record.GetFields("tags").Any()))
         {
             yield return (new Column("Tags"), FormatTags);
+        }
+
+        if (_isPatronictl)
+        {
+            yield break;
         }
 
         if (!_format.IsTable() && !_cluster.RecreatedSlots.Slots.IsEmpty)
@@ -270,13 +283,13 @@ internal sealed class MemberTable
 
     private string RenderFooter()
     {
-        var footer =
-            (_config.Modes.IsPaused ? " Maintenance mode: on\n" : "")
-            + (_config.DescribeShortTiming() is { } timing ? $" Timing: {timing}\n" : "")
+        var notes =
+            (_config.DescribeShortTiming() is { } timing ? $" Timing: {timing}\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(FormatRecreatedSlotWarning))
             + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))
             + string.Concat(_members.SelectMany(GetFooterLines));
+        var footer = (_config.Modes.IsPaused ? " Maintenance mode: on\n" : "") + (_isPatronictl ? "" : notes);
         if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } scheduledAt } request)
         {
             return footer;

@@ -19,7 +19,7 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
         var configuration = CtlConfiguration.Load(options.ConfigFile, environment, DcsFactory.Sections, options.DcsUrl);
         foreach (var warning in configuration.Warnings)
         {
-            log.Warning(warning);
+            log.Hint(warning);
         }
 
         return CtlSettings.From(configuration.Root, options.Insecure) with

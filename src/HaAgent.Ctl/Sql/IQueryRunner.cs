@@ -50,5 +50,9 @@ internal abstract record QueryOutcome
     /// <param name="Reason">
     /// The SQLSTATE if the server rejected the statement; otherwise a one-line error message.
     /// </param>
-    public sealed record Failed(string Reason) : QueryOutcome;
+    public sealed record Failed(string Reason) : QueryOutcome
+    {
+        /// <summary>The description of the error.</summary>
+        public string Message { get; init; } = Reason.TrimEnd();
+    }
 }

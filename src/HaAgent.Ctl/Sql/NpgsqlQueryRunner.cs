@@ -56,7 +56,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
             }
             catch (PostgresException serverError)
             {
-                return new QueryOutcome.Failed(serverError.SqlState);
+                return new QueryOutcome.Failed(serverError.SqlState) { Message = serverError.MessageText };
             }
             catch (Exception exception) when (IsDatabaseFailure(exception))
             {

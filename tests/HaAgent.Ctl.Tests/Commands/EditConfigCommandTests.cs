@@ -48,7 +48,7 @@ public class EditConfigCommandTests
     public async Task WritesNothing_WhenNotConfirmed(string input, int code, string error)
     {
         var cluster = SampleClusters.ThreeMembers();
-        var result = await new InProcessCtl(cluster) { Input = input }.RunAsync(
+        var result = await new InProcessCtl(cluster) { ProgramName = "patronictl", Input = input }.RunAsync(
             "edit-config",
             "batman",
             "-s",
@@ -218,7 +218,7 @@ public class EditConfigCommandTests
             "-"
         );
         Assert.EndsWith("Use --force option to apply changes\n", result.Out, Ordinal);
-        Assert.Equal((0, 0), (result.ExitCode, cluster.Writes));
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
     }
 
     [Theory]

@@ -44,7 +44,7 @@ public class EventsCommandTests
             """,
             result.Out
         );
-        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(1, result.ExitCode);
         Assert.Contains("Member n1: full", result.Error, Ordinal);
         Assert.Contains("Member n2: it runs Patroni", result.Error, Ordinal);
         Assert.Contains("Member n3: its events are missing", result.Error, Ordinal);
@@ -95,7 +95,7 @@ public class EventsCommandTests
 
         var result = await RunWithoutDcsAsync(local.Url["http://".Length..]);
 
-        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(1, result.ExitCode);
         Assert.Equal(["2", "1"], JsonNode.Parse(result.Out)!.AsArray().Select(entry => (string?)entry!["id"]));
         Assert.Contains("Using the members that the local agent last saw.", result.Error, Ordinal);
         Assert.Contains("Member n2: its events are missing", result.Error, Ordinal);

@@ -82,7 +82,13 @@ public class FailoverCommandTests
     public async Task WritesFailoverKey_WhenNoMemberIsReachable()
     {
         var cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
-        var result = await new InProcessCtl(cluster).RunAsync("failover", "batman", "--force", "--candidate", "n2");
+        var result = await new InProcessCtl(cluster) { ProgramName = "patronictl" }.RunAsync(
+            "failover",
+            "batman",
+            "--force",
+            "--candidate",
+            "n2"
+        );
         Assert.Equal((0, """{"member":"n2"}"""), (result.ExitCode, cluster["failover"]));
     }
 

@@ -37,7 +37,7 @@ public class FlushRestartTests
     [InlineData(404, "no restarts are scheduled")]
     [InlineData(401, "no auth header received")]
     [InlineData(501, "Unsupported method ('DELETE')")]
-    public async Task PrintsRefusalAndExitsWithZero(int code, string body)
+    public async Task PrintsRefusalAndExitsWithZero_AsPatronictl(int code, string body)
     {
         await using var member = new FakeMemberApi((code, body));
         var cluster = SampleClusters.ThreeMembers(member.Url);
@@ -46,7 +46,14 @@ public class FlushRestartTests
             member.Url,
             extraFields: ScheduledRestartField
         );
-        var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "restart", "-r", "replica", "--force");
+        var result = await new InProcessCtl(cluster) { ProgramName = "patronictl" }.RunAsync(
+            "flush",
+            "batman",
+            "restart",
+            "-r",
+            "replica",
+            "--force"
+        );
         Assert.EndsWith(
             $"+\nFailed: flush scheduled restart for member n1, status code={code}, ({body})\nNo scheduled restart for member n2\n",
             result.Out,
@@ -61,10 +68,11 @@ public class FlushRestartTests
     [InlineData("nowhere cluster doesn't have any members", "nowhere", "restart")]
     public async Task Fails_WhenDeclinedOrNoMemberMatches(string error, params string[] arguments)
     {
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers()) { Input = "\n" }.RunAsync([
-            "flush",
-            .. arguments,
-        ]);
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers())
+        {
+            ProgramName = "patronictl",
+            Input = "\n",
+        }.RunAsync(["flush", .. arguments]);
         Assert.Equal((1, $"Error: {error}\n"), (result.ExitCode, result.Error));
     }
 

@@ -31,7 +31,7 @@ public class ListCommandTests
     {
         var result = await new InProcessCtl().RunAsync("list");
         Assert.Equal(
-            (0, "", "2023-09-13 17:30:15,123 - WARNING - Listing members: No cluster names were provided\n"),
+            (1, "", "2023-09-13 17:30:15,123 - WARNING - Listing members: No cluster names were provided\n"),
             (result.ExitCode, result.Out, result.Error)
         );
     }

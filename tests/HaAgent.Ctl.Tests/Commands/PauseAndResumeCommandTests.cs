@@ -75,7 +75,7 @@ public class PauseAndResumeCommandTests
         cluster["config"] = config;
         var result = await new InProcessCtl(cluster).RunAsync(command, "batman");
         Assert.Equal(
-            (0, $"Failed: {command} cluster management status code=409, (try again)\n"),
+            (1, $"Failed: {command} cluster management status code=409, (try again)\n"),
             (result.ExitCode, result.Out)
         );
         Assert.Single(member.Requests);
@@ -127,7 +127,7 @@ public class PauseAndResumeCommandTests
             "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 3 seconds\n",
             result.Out
         );
-        Assert.Equal((0, 5), (result.ExitCode, cluster.Reads));
+        Assert.Equal((1, 5), (result.ExitCode, cluster.Reads));
     }
 
     [Fact]

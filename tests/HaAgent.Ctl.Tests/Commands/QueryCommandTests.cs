@@ -55,16 +55,14 @@ public class QueryCommandTests
         "--format",
         "pretty"
     )]
-    public async Task PrintsErrorAndExitsWithZero(string expectedOutput, params string[] arguments)
+    public async Task PrintsErrorAndExitsWithZero_AsPatronictl(string expectedOutput, params string[] arguments)
     {
         var sql = new FakeQueryRunner(new QueryOutcome.Failed("42601"));
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers()) { Sql = sql }.RunAsync([
-            "query",
-            "batman",
-            "-c",
-            "selec",
-            .. arguments,
-        ]);
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers())
+        {
+            ProgramName = "patronictl",
+            Sql = sql,
+        }.RunAsync(["query", "batman", "-c", "selec", .. arguments]);
         Assert.Equal((0, expectedOutput, ""), (result.ExitCode, result.Out, result.Error));
     }
 
@@ -162,7 +160,7 @@ public class QueryCommandTests
         {
             Sql = new FakeQueryRunner(new QueryOutcome.WrongRole()),
         }.RunAsync(["query", .. cluster, "-c", "select", .. arguments]);
-        Assert.Equal((0, $"2023-09-13 17:30:15\t{message}\n"), (result.ExitCode, result.Out));
+        Assert.Equal((1, $"2023-09-13 17:30:15\t{message}\n"), (result.ExitCode, result.Out));
     }
 
     [Theory]
@@ -183,7 +181,12 @@ public class QueryCommandTests
     {
         var sql = new FakeQueryRunner(SampleRows, new QueryOutcome.Failed("57P01"), SampleRows);
         var cluster = SampleClusters.ThreeMembers();
-        var runner = new InProcessCtl(cluster) { Sql = sql, OutputIsTerminal = true };
+        var runner = new InProcessCtl(cluster)
+        {
+            ProgramName = "patronictl",
+            Sql = sql,
+            OutputIsTerminal = true,
+        };
         sql.OnQuery = () =>
         {
             if (sql.Queries.Count == 3)

@@ -46,7 +46,7 @@ public class ReinitCommandTests
     [InlineData("nowhere cluster doesn't have any members", "nowhere")]
     public async Task Fails_WhenNoReplicaMatches(string error, params string[] arguments)
     {
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync([
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()) { ProgramName = "patronictl" }.RunAsync([
             "reinit",
             "--force",
             .. arguments,
@@ -58,11 +58,10 @@ public class ReinitCommandTests
     public async Task DoesNothing_WhenForcedWithoutMemberName()
     {
         await using var member = new FakeMemberApi();
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)).RunAsync(
-            "reinit",
-            "batman",
-            "--force"
-        );
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url))
+        {
+            ProgramName = "patronictl",
+        }.RunAsync("reinit", "batman", "--force");
         Assert.Equal((0, ""), (result.ExitCode, result.Error));
         Assert.EndsWith("+\n", result.Out, Ordinal);
         Assert.Empty(member.Requests);
@@ -89,14 +88,14 @@ public class ReinitCommandTests
     [InlineData(503, "I am the leader, can not reinitialize")]
     [InlineData(403, "Access is denied")]
     [InlineData(501, "Unsupported method ('POST')")]
-    public async Task PrintsRefusalAndExitsWithZero(int code, string body)
+    public async Task PrintsRefusalAndExitsWithZero_AsPatronictl(int code, string body)
     {
         await using var member = new FakeMemberApi((code, body));
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)) { Input = "y\n" }.RunAsync(
-            "reinit",
-            "batman",
-            "n1"
-        );
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url))
+        {
+            ProgramName = "patronictl",
+            Input = "y\n",
+        }.RunAsync("reinit", "batman", "n1");
         Assert.EndsWith(
             $"? [y/N]: Failed: reinitialize for member n1, status code={code}, ({body})\n",
             result.Out,
@@ -128,7 +127,7 @@ public class ReinitCommandTests
             """POST /reinitialize {"force":true,"from_leader":true}""",
         ];
         Assert.Equal(both[..requests], member.Requests);
-        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(requests == both.Length ? 0 : 1, result.ExitCode);
     }
 
     [Fact]
@@ -140,7 +139,7 @@ public class ReinitCommandTests
             "batman",
             "n1"
         );
-        Assert.Equal((0, 2), (result.ExitCode, member.Requests.Count));
+        Assert.Equal((1, 2), (result.ExitCode, member.Requests.Count));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public class ReloadCommandTests
             result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (result.ExitCode, result.Error));
+        Assert.Equal((1, ""), (result.ExitCode, result.Error));
         Assert.Equal(["POST /reload", "POST /reload", "POST /reload"], member.Requests);
     }
 
@@ -31,7 +31,14 @@ public class ReloadCommandTests
         await using var member = new FakeMemberApi((202, ""));
         var cluster = SampleClusters.ThreeMembers(member.Url);
         cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", FakeMemberApi.UnreachableUrl);
-        var result = await new InProcessCtl(cluster).RunAsync("reload", "batman", "n0", "n1", "gone", "--force");
+        var result = await new InProcessCtl(cluster) { ProgramName = "patronictl" }.RunAsync(
+            "reload",
+            "batman",
+            "n0",
+            "n1",
+            "gone",
+            "--force"
+        );
         Assert.Contains("Failed: reload for member n0, ", result.Out, Ordinal);
         Assert.Contains("Reload request received for member n1 ", result.Out, Ordinal);
         Assert.Equal(
@@ -43,7 +50,7 @@ public class ReloadCommandTests
     [Fact]
     public async Task Fails_WhenClusterHasNoMembers()
     {
-        var result = await new InProcessCtl().RunAsync("reload", "nowhere");
+        var result = await new InProcessCtl() { ProgramName = "patronictl" }.RunAsync("reload", "nowhere");
         Assert.Equal(
             (1, "", "Error: nowhere cluster doesn't have any members\n"),
             (result.ExitCode, result.Out, result.Error)

@@ -56,15 +56,13 @@ public class RestartCommandTests
         "Failed: restart for member n1, status code=422, (Cannot schedule restart in the past)\n"
     )]
     [InlineData(401, "not authenticated", "Failed: restart for member n1, status code=401, (not authenticated)\n")]
-    public async Task PrintsMemberResponseAndExitsWithZero(int code, string body, string expectedOutput)
+    public async Task PrintsMemberResponseAndExitsWithZero_AsPatronictl(int code, string body, string expectedOutput)
     {
         await using var member = new FakeMemberApi((code, body));
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)).RunAsync(
-            "restart",
-            "batman",
-            "n1",
-            "--force"
-        );
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url))
+        {
+            ProgramName = "patronictl",
+        }.RunAsync("restart", "batman", "n1", "--force");
         Assert.EndsWith("+\n" + expectedOutput, result.Out, Ordinal);
         Assert.Equal((0, ""), (result.ExitCode, result.Error));
     }
@@ -192,14 +190,19 @@ public class RestartCommandTests
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"pause":true}""";
-        var result = await new InProcessCtl(cluster).RunAsync(["restart", "batman", "--force", .. arguments]);
+        var result = await new InProcessCtl(cluster) { ProgramName = "patronictl" }.RunAsync([
+            "restart",
+            "batman",
+            "--force",
+            .. arguments,
+        ]);
         Assert.Equal((1, $"Error: {error}\n"), (result.ExitCode, result.Error));
     }
 
     [Fact]
     public async Task Fails_WhenClusterHasNoMembers()
     {
-        var result = await new InProcessCtl().RunAsync("restart", "nowhere", "--force");
+        var result = await new InProcessCtl() { ProgramName = "patronictl" }.RunAsync("restart", "nowhere", "--force");
         Assert.Equal(
             (1, "", "Error: nowhere cluster doesn't have any members\n"),
             (result.ExitCode, result.Out, result.Error)

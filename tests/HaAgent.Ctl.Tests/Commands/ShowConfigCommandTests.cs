@@ -33,6 +33,9 @@ public class ShowConfigCommandTests
     public async Task PrintsNothing_WhenConfigKeyIsMissing()
     {
         var result = await new InProcessCtl().RunAsync("show-config", "nowhere");
-        Assert.Equal((0, "", ""), (result.ExitCode, result.Out, result.Error));
+        Assert.Equal(
+            (1, "", "Error: The config key does not exist in the cluster nowhere\n"),
+            (result.ExitCode, result.Out, result.Error)
+        );
     }
 }

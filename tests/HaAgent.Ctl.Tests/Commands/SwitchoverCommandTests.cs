@@ -222,14 +222,13 @@ public class SwitchoverCommandTests
         "Switchover status unknown after 20 seconds; operation may still be in progress",
         "Switchover result unknown, details: 503, Switchover status unknown after 20 seconds; operation may still be in progress\n"
     )]
-    public async Task PrintsRefusalAndExitsWithZero(int code, string body, string expectedOutput)
+    public async Task PrintsRefusalAndExitsWithZero_AsPatronictl(int code, string body, string expectedOutput)
     {
         await using var leader = new FakeMemberApi((code, body));
-        var result = await new InProcessCtl(SampleClusters.ThreeMembers(leader.Url)).RunAsync(
-            "switchover",
-            "batman",
-            "--force"
-        );
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(leader.Url))
+        {
+            ProgramName = "patronictl",
+        }.RunAsync("switchover", "batman", "--force");
         Assert.Equal(0, result.ExitCode);
         Assert.EndsWith("+\n" + expectedOutput, result.Out, Ordinal);
     }

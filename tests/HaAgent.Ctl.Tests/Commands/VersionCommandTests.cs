@@ -29,7 +29,7 @@ public class VersionCommandTests
             result.Out,
             Ordinal
         );
-        Assert.Equal((0, 6), (result.ExitCode, result.Out.Split('\n').Length));
+        Assert.Equal((1, 6), (result.ExitCode, result.Out.Split('\n').Length));
         Assert.Equal(["GET /patroni", "GET /patroni"], member.Requests);
     }
 

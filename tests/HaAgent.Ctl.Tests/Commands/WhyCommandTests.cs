@@ -79,7 +79,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
 
     [Theory]
     [InlineData("n9", "Cluster batman has no member n9.")]
-    [InlineData("joker n1", "The DCS has no cluster joker.")]
+    [InlineData("joker n1", "Cluster batman has no member joker. No such cluster was found either.")]
     public async Task RejectsUnknownName(string names, string message)
     {
         var result = await RunAsync(["why", .. names.Split(' ')]);

@@ -50,7 +50,10 @@ public sealed class ClusterDcsTests : IAsyncLifetime
     public async Task ListsNothing_WhenClusterDoesNotExist()
     {
         var result = await RunAsync("list", "nowhere", "-f", "json");
-        Assert.Equal((0, "[]\n", ""), (result.ExitCode, result.Out, result.Error));
+        Assert.Equal(
+            (1, "[]\n", "Error: The DCS has no cluster nowhere. Check the name and the namespace setting.\n"),
+            (result.ExitCode, result.Out, result.Error)
+        );
     }
 
     [Fact]
@@ -89,7 +92,9 @@ public sealed class ClusterDcsTests : IAsyncLifetime
     {
         await WriteSampleClusterAsync();
         var result = await RunAsync("failover", "batman", "--candidate", "n2", "--force");
-        Assert.Equal((0, """{"member":"n2"}"""), (result.ExitCode, await GetAsync("failover")));
+
+        // No agent runs, so the wait for the new leader times out.
+        Assert.Equal((1, """{"member":"n2"}"""), (result.ExitCode, await GetAsync("failover")));
     }
 
     [Fact]

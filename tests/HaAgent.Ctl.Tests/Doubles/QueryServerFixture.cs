@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
@@ -16,6 +17,8 @@ public sealed class QueryServerFixture : SharedServer<ChildProcess>, IAsyncLifet
     private readonly TempDirectory _directory = TempDirectory.Create("ctl");
 
     public int Port { get; } = Ports.Lease();
+
+    public TestCertificates Certificates => field ??= TestCertificates.Create(_directory.Path);
 
     public override async ValueTask DisposeAsync()
     {
@@ -74,6 +77,10 @@ public sealed class QueryServerFixture : SharedServer<ChildProcess>, IAsyncLifet
                     "fsync=off",
                     "-c",
                     "shared_buffers=16MB",
+                    "--ssl=on",
+                    $"--ssl_cert_file={Certificates.ServerCertificate}",
+                    $"--ssl_key_file={Certificates.ServerKey}",
+                    $"--ssl_ca_file={Certificates.CaCertificate}",
                 ]
             )
             {

@@ -50,7 +50,7 @@ public class MemberTableTests
     [Fact]
     public async Task IsEmptyAndUninitialized_WhenClusterDoesNotExist()
     {
-        var result = await new InProcessCtl().RunAsync("list", "nowhere");
+        var result = await new InProcessCtl() { ProgramName = "patronictl" }.RunAsync("list", "nowhere");
         Assert.Equal(
             """
             + Cluster: nowhere (uninitialized) -+-------------+-----+------------+-----+

@@ -44,7 +44,7 @@ public sealed class CredentialsTests : IDisposable
     [Fact]
     public async Task ReadsPasswordFileOnlyForModifyingRequests()
     {
-        await using var member = new FakeMemberApi((200, "{}"), (200, "{}"));
+        await using var member = new FakeMemberApi((200, """{"patroni":{"version":"4.1.4"}}"""), (200, "{}"));
         var settings = $$"""
             restapi: {authentication: {username: a, password_file: '{{_directory.Path}}/rest'} }
             postgresql: {authentication: {superuser: {password_file: /nowhere} } }

@@ -41,12 +41,12 @@ public sealed class NpgsqlQueryRunnerTests(QueryServerFixture server)
     [InlineData("application_name\nPatroni ctl\n", "show application_name")]
     [InlineData("current_database\npostgres\n", "select current_database()")]
     [InlineData("m\n@x :y\n", "select '@x :y' as m")]
-    [InlineData("ERROR, SQLSTATE: 42601\n", "selec")]
-    [InlineData("ERROR, SQLSTATE: 22012\n", "select 1; select 1/0")]
-    public async Task PrintsResultOrSqlState(string expectedOutput, string sql)
+    [InlineData("ERROR, SQLSTATE: 42601\n", "selec", "Error: syntax error at or near \"selec\"\n")]
+    [InlineData("ERROR, SQLSTATE: 22012\n", "select 1; select 1/0", "Error: division by zero\n")]
+    public async Task PrintsResultOrSqlState(string expectedOutput, string sql, string error = "")
     {
         var result = await RunAsync(sql);
-        Assert.Equal((0, ""), (result.ExitCode, result.Error));
+        Assert.Equal((error.Length == 0 ? 0 : 1, error), (result.ExitCode, result.Error));
         Assert.Equal(expectedOutput, result.Out["Password: \n".Length..].Replace("2023-09-13 17:30:15\t", "", Ordinal));
     }
 
@@ -71,7 +71,7 @@ public sealed class NpgsqlQueryRunnerTests(QueryServerFixture server)
             result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (result.ExitCode, result.Error));
+        Assert.Equal((1, $"Error: {message.TrimEnd()}\n"), (result.ExitCode, result.Error));
     }
 
     [Fact]
@@ -118,6 +118,37 @@ public sealed class NpgsqlQueryRunnerTests(QueryServerFixture server)
             ),
             (result.ExitCode, result.Error)
         );
+    }
+
+    [Theory]
+    [InlineData(true, "has_certificate\nTrue\n")]
+    [InlineData(false, "is not trusted by sslrootcert")]
+    public async Task UsesPasswordFileAndTlsOfConfiguredSuperuser(bool isTrusted, string expected)
+    {
+        using var directory = new CtlTestDirectory();
+        var cluster = new FakeClusterDcs
+        {
+            ["members/n0"] = $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres"}""",
+        };
+        var ctl = new InProcessCtl(cluster)
+        {
+            Sql = new NpgsqlQueryRunner(_ => null),
+            Configuration = $$"""
+                {"scope": "batman", "postgresql": {"authentication": {"superuser": {
+                  "username": "postgres",
+                  "password_file": "{{directory.Write("password", QueryServerFixture.Password)}}",
+                  "sslmode": "verify-full",
+                  "sslrootcert": "{{(isTrusted ? server.Certificates.CaCertificate : "system")}}",
+                  "sslcert": "{{server.Certificates.ClientCertificate}}",
+                  "sslkey": "{{server.Certificates.ClientKey}}"
+                } } } }
+                """,
+        };
+        const string Sql = "select client_dn <> '' as has_certificate from pg_stat_ssl where pid = pg_backend_pid()";
+
+        var result = await ctl.RunAsync("query", "-m", "n0", "-c", Sql);
+
+        Assert.Contains(expected, result.Out, Ordinal);
     }
 
     private Task<CtlRunResult> RunAsync(string sql, params string[] arguments)

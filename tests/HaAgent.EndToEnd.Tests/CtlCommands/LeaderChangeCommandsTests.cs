@@ -55,7 +55,7 @@ public class LeaderChangeCommandsTests(SharedClusterFixture fixture) : SharedClu
         await Replica.KillAgentAsync(); // its server keeps streaming, but cannot be promoted
         AssertContains(
             "Switchover failed, details: 412, switchover is not possible: no good candidates have been found",
-            await RunCtlAsync(0, "switchover", "--candidate", Replica.Name, "--force")
+            await RunCtlAsync(1, "switchover", "--candidate", Replica.Name, "--force")
         );
         Replica.Start();
         Assert.Equal(postmaster, Leader.FindPostmasterPid());

@@ -46,12 +46,12 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
     public async Task ReportsUnknownMembersAndInvalidArguments()
     {
         AssertContains("Error: Can not find a suitable member", await RunCtlAsync(1, "dsn", "-m", "unknown"));
-        AssertContains("ERROR, SQLSTATE: 42601", await RunQueryCommandAsync("-c", "SELEKT 1"));
+        AssertContains("ERROR, SQLSTATE: 42601", await RunQueryCommandAsync(1, "-c", "SELEKT 1"));
         AssertContains(
             "No connection to member unknown is available",
-            await RunQueryCommandAsync("-m", "unknown", "-c", "SELECT 1")
+            await RunQueryCommandAsync(1, "-m", "unknown", "-c", "SELECT 1")
         );
-        AssertContains("(uninitialized)", await RunCtlAsync(0, "list", "nocluster"));
+        AssertContains("(uninitialized)", await RunCtlAsync(1, "list", "nocluster"));
         AssertContains("is not one of 'pretty'", await RunCtlAsync(2, "list", "-f", "topology"));
     }
 

@@ -25,7 +25,7 @@ public class ReinitializeMemberTests(SharedClusterFixture fixture) : SharedClust
             await RunCtlWithInputAsync("unknown\n", 1, "reinit", Scope)
         );
         var pids = Cluster.Nodes.Select(n => n.FindPostmasterPid()).ToList();
-        await RunCtlAsync(0, "reinit", Scope, "--force");
+        await RunCtlAsync(1, "reinit", Scope, "--force");
         Assert.Equal(pids, Cluster.Nodes.Select(n => n.FindPostmasterPid()));
     }
 
@@ -37,7 +37,7 @@ public class ReinitializeMemberTests(SharedClusterFixture fixture) : SharedClust
             Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait"))
         );
         await waiting.WaitForOutputAsync($"Waiting for reinitialize to complete on: {Replica.Name}", ShortTimeout);
-        var secondReinitOutput = await RunCtlWithInputAsync("y\nn\n", 0, "reinit", Scope, Replica.Name);
+        var secondReinitOutput = await RunCtlWithInputAsync("y\nn\n", 1, "reinit", Scope, Replica.Name);
         AssertContains("(reinitialize already in progress)", secondReinitOutput);
         AssertContains("Do you want to cancel it and reinitialize anyway? [y/N]: ", secondReinitOutput);
         await InterruptAsync(waiting);

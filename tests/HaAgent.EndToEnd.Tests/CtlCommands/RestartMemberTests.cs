@@ -11,7 +11,7 @@ public class RestartMemberTests(SharedClusterFixture fixture) : SharedClusterTes
         var (before, otherPostmaster) = (Replica.FindPostmasterPid(), OtherReplica.FindPostmasterPid());
         AssertContains(
             $"Success: restart on member {Replica.Name}",
-            await RunCtlAsync(0, "restart", Scope, Replica.Name, "--force")
+            await RunCtlAsync(0, "restart", Replica.Name, "--force")
         );
         Assert.NotEqual(before, Replica.FindPostmasterPid());
         Assert.Equal(otherPostmaster, OtherReplica.FindPostmasterPid());
@@ -22,7 +22,7 @@ public class RestartMemberTests(SharedClusterFixture fixture) : SharedClusterTes
     {
         var before = Replica.FindPostmasterPid();
         AssertContains(
-            $"Failed: restart for member {Replica.Name}, status code=503, (restart conditions are not satisfied)",
+            $"Skipped: member {Replica.Name} does not need a restart",
             await RunCtlAsync(0, "restart", Scope, Replica.Name, "--pg-version", "9.6.24", "--force")
         );
         AssertContains(
@@ -83,7 +83,7 @@ public class RestartMemberTests(SharedClusterFixture fixture) : SharedClusterTes
         );
         AssertContains(
             $"Failed: another restart is already scheduled on member {Replica.Name}",
-            await RunCtlWithInputAsync("y\n\n", 0, schedule)
+            await RunCtlWithInputAsync("y\n\n", 1, schedule)
         );
         AssertContains(
             $"Success: flush scheduled restart for member {Replica.Name}",

@@ -193,7 +193,8 @@ public class ClusterEventTests : ClusterTestBase
 
     private async Task<ImmutableArray<ClusterEvent>> ReadAsync(string kind)
     {
-        var result = (await Cluster.Ctl.RunAsync(["events", "--kind", kind, "-f", "json"])).EnsureSuccess();
+        var result = await Cluster.Ctl.RunAsync(["events", "--kind", kind, "-f", "json"]);
+        Assert.True(result.ExitCode == (result.Err.Contains("its events are missing", Ordinal) ? 1 : 0), $"{result}");
         return JsonSerializer.Deserialize(result.Out, EventJson.Default.ImmutableArrayClusterEvent);
     }
 }
