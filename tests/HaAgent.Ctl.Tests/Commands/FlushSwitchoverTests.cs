@@ -30,7 +30,7 @@ public class FlushSwitchoverTests
         cluster["leader"] = "n2";
         cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", leader.Url);
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "switchover");
-        Assert.Equal((1, expectedOutput, ""), (result.ExitCode, result.Out, result.Error));
+        Assert.Equal((code == 200 ? 0 : 1, expectedOutput, ""), (result.ExitCode, result.Out, result.Error));
         Assert.Equal(["DELETE /switchover"], leader.Requests);
         Assert.Empty(other.Requests);
         Assert.Equal(Request, cluster["failover"]);

@@ -117,7 +117,9 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
 
     private protected async Task<IReadOnlyList<ListedMember>> ListMembersAsync()
     {
-        var json = await Servers.First(host => host.IsOn).RunAsync("haagentctl list --format json || echo '[]'");
+        var json = await Servers
+            .First(host => host.IsOn)
+            .RunAsync("haagentctl list --format json 2>/dev/null | grep . || echo '[]'");
         return
         [
             .. JsonNode
