@@ -56,7 +56,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
         // Check for missing commits after the prompt, so that the result cannot become stale while the operator
         // decides.
-        if (!IsDemotion && !context.IsPatronictl && !args.Has(PromoteClusterCommand.AcceptDataLoss))
+        if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
             await PromotionLossCheck.RequireNoLossAsync(context, leader);
         }

@@ -82,7 +82,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
     public async Task CheckSlotsAsync(string? candidate)
     {
-        if (AllowSlotLoss || context.IsPatronictl || Config.Settings is not { } settings)
+        if (AllowSlotLoss || Config.Settings is not { } settings)
         {
             return;
         }

@@ -90,15 +90,13 @@ internal static class MemberSelection
     public static string JoinNames(IEnumerable<Member> members) =>
         string.Join(", ", members.Select(member => member.Name));
 
-    /// <summary>
-    /// Keeps a name that was meant as one member from selecting a whole cluster without a confirmation. The member's
-    /// name may be mistyped, or its key may have expired.
-    /// </summary>
+    /// <summary>Keeps the name of a member from selecting its whole cluster without a confirmation.</summary>
     private static void RejectPossibleMemberName(CtlContext context, ClusterState cluster, string name)
     {
         if (
             context is { IsPatronictl: false, IsForced: true, Settings.Scope: { } scope }
-            && (name != scope || NameResolver.HasMember(cluster, name))
+            && name == scope
+            && NameResolver.HasMember(cluster, name)
         )
         {
             throw new CtlException(

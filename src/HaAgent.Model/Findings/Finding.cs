@@ -41,14 +41,11 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);
 
     /// <summary>Adapts a fault that stops writes on the leader. On another member it endangers a failover.</summary>
-    public Finding ForRole(bool isLeader) =>
-        isLeader
-            ? this
-            : this with
-            {
-                Question = Question.Failover,
-                Severity = Severity == Severity.Critical ? Severity.Warning : Severity,
-            };
+    public Finding ForRole(bool isLeader)
+    {
+        var severity = Severity == Severity.Critical ? Severity.Warning : Severity;
+        return isLeader ? this : this with { Question = Question.Failover, Severity = severity };
+    }
 
     /// <summary>Returns the cause, the evidence and the detail as one clause.</summary>
     public string Describe() =>

@@ -75,8 +75,8 @@ public sealed class ScriptingTests
     [InlineData("reload batman n2", 1, 0)]
     [InlineData("reload batman batman", 1, 0)]
     [InlineData("reload robin n1", 0, 1)]
-    [InlineData("reload robin --role any", 0, 3)]
-    [InlineData("reload robin", 0, 0)]
+    [InlineData("reload batman --role any", 4, 0)]
+    [InlineData("reload robin", 0, 3)]
     [InlineData("reload batman", 0, 0)] // also a member
     [InlineData("reload n2 n1", 0, 0)] // n2 is also a cluster
     [InlineData("reload n9", 0, 0)]

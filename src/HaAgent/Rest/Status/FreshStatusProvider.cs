@@ -47,7 +47,7 @@ internal sealed class FreshStatusProvider
             ? null
             : await _probe.GetAsync(ProbeTimeout) ?? _statusCache.RenderForPeer(freshReading: null);
 
-    /// <summary>Returns the document of <c>GET /why</c>, with the findings and the <see cref="LocalKnowledge"/>.</summary>
+    /// <summary>Returns the document of <c>GET /why</c>, with findings and <see cref="LocalKnowledge"/>.</summary>
     /// <returns>The JSON text; null until the HA loop has published its first status.</returns>
     public async ValueTask<byte[]?> GetDocumentWithKnowledgeAsync()
     {
