@@ -5,5 +5,4 @@ namespace HaAgent.Core.Node;
 /// <summary>The state of the floating IP addresses on this host.</summary>
 /// <param name="IsHeld">Whether this host has all of the addresses.</param>
 /// <param name="GoneBy">When the kernel will have removed them unless the HA loop publishes another claim.</param>
-/// <param name="Problem">Why an address cannot be managed, without a final period; null if there is no problem.</param>
-public sealed record FloatingIpReading(bool IsHeld, Instant GoneBy, string? Problem);
+public sealed record FloatingIpReading(bool IsHeld, Instant GoneBy);

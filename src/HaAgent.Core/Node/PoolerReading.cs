@@ -6,5 +6,4 @@ namespace HaAgent.Core.Node;
 /// Whether the pooler is known to point to the last leader that accepted writes. Always true for a pooler that the
 /// agent only monitors.
 /// </param>
-/// <param name="Problem">A message without secrets for the member record, or null.</param>
-public sealed record PoolerReading(bool IsUp, bool FollowsLeader, string? Problem);
+public sealed record PoolerReading(bool IsUp, bool FollowsLeader);

@@ -50,23 +50,6 @@ public enum LoginOutcome
     Inconclusive,
 }
 
-/// <summary>What the admin console of a PgBouncer has reported.</summary>
-/// <param name="Error">Why the console could not be queried; null if it could.</param>
-/// <param name="LeaderAddress">The leader's <c>HOST:PORT</c>; null if no leader is known to accept writes.</param>
-/// <param name="Databases">The databases that <c>haagent.pgbouncer.databases</c> selects.</param>
-/// <param name="SettingProblems">The messages of <c>--validate-config</c> about the pooler's settings.</param>
-public sealed record PoolerDiagnosis(
-    string Address,
-    string? Error,
-    string? LeaderAddress,
-    PoolerDatabase[] Databases,
-    string[] SettingProblems
-);
-
-/// <summary>A database of a pooler.</summary>
-/// <param name="Server">The <c>HOST:PORT</c> to which the pooler connects.</param>
-public sealed record PoolerDatabase(string Name, string Server, bool IsPaused);
-
 public sealed record ParameterSetting(string Name, string Value);
 
 /// <summary>The space on the file system of a directory.</summary>

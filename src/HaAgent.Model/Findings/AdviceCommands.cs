@@ -15,6 +15,29 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowClock() => "timedatectl status";
 
+    public static string ShowPoolerStatus() => "systemctl status pgbouncer haagent-pgbouncer";
+
+    /// <param name="command">A command of PgBouncer's admin console, with its names already quoted.</param>
+    public static string RunInPooler(string host, int port, string user, string command) =>
+        $"psql -h {ShellArguments.Quote(host)} -p {port} -U {ShellArguments.Quote(user)} "
+        + $"-c {ShellArguments.Quote(command)} pgbouncer";
+
+    public static string ShowHaProxyStatus() => "systemctl status haproxy";
+
+    /// <param name="socket">The path or the <c>HOST:PORT</c> of an admin socket.</param>
+    public static string RunInHaProxy(string socket, string command) =>
+        $"echo {ShellArguments.Quote(command)} | socat stdio "
+        + ShellArguments.Quote(socket.StartsWith('/') ? socket : $"TCP:{socket}");
+
+    public static string TryClientAddress(string host, int port) =>
+        $"pg_isready -h {ShellArguments.Quote(host)} -p {port}";
+
+    public static string ShowPortOwner(int port) => $"ss -ltnp sport = {port}";
+
+    public static string RestartAgentAndServer() => "systemctl restart haagent";
+
+    public static string ShowIpAddresses() => "ip address show";
+
     public static string ShowDoctorHelp() => "haagentctl doctor --help";
 
     public string Doctor() => Ctl("doctor");

@@ -159,6 +159,82 @@ public static class FindingCatalog
     // The connections between the members.
 
     // The paths of the applications.
+    public static readonly FindingKind PoolerDown = Add(
+        "pooler_down",
+        Writes,
+        None,
+        "haproxy_no_primary",
+        "floating_ip_not_listening",
+        "client_address_down"
+    );
+    public static readonly FindingKind PoolerLogin = Add("pooler_login", Failover, None, "haproxy_no_primary");
+    public static readonly FindingKind PoolerNotRepointed = Add(
+        "pooler_not_repointed",
+        Writes,
+        None,
+        "pooler_not_following",
+        "haproxy_no_primary"
+    );
+    public static readonly FindingKind PoolerNotFollowing = Add(
+        "pooler_not_following",
+        Writes,
+        None,
+        "haproxy_no_primary",
+        "client_address_replica"
+    );
+    public static readonly FindingKind PoolerPaused = Add("pooler_paused", Writes);
+    public static readonly FindingKind PoolerFull = Add("pooler_full", Writes);
+    public static readonly FindingKind PoolerNoServer = Add("pooler_no_server", Writes);
+    public static readonly FindingKind PoolerClientsWaiting = Add("pooler_clients_waiting", Writes);
+    public static readonly FindingKind PoolerExhaustsServer = Add(
+        "pooler_exhausts_server",
+        Writes,
+        None,
+        "connections_exhausted",
+        "pooler_no_server",
+        "pooler_clients_waiting"
+    );
+    public static readonly FindingKind PoolerPoolsTooLarge = Add("pooler_pools_too_large", Writes, Setup);
+    public static readonly FindingKind PoolerLoginRetry = Add("pooler_login_retry", Failover, Setup);
+    public static readonly FindingKind PoolerMinPoolSize = Add("pooler_min_pool_size", Failover, Setup);
+    public static readonly FindingKind PoolerSessionMode = Add("pooler_session_mode", Failover, Setup);
+    public static readonly FindingKind HaProxyUnreachable = Add(
+        "haproxy_unreachable",
+        Writes,
+        None,
+        "client_address_down"
+    );
+    public static readonly FindingKind HaProxyNoPrimary = Add(
+        "haproxy_no_primary",
+        Writes,
+        None,
+        "client_address_down"
+    );
+    public static readonly FindingKind HaProxyWrongServer = Add(
+        "haproxy_wrong_server",
+        Writes,
+        None,
+        "client_address_replica"
+    );
+    public static readonly FindingKind HaProxyFull = Add("haproxy_full", Writes, None, "client_address_down");
+    public static readonly FindingKind HaProxyPushIneffective = Add("haproxy_push_ineffective", Failover, Setup);
+    public static readonly FindingKind HaProxyAgentPort = Add("haproxy_agent_port", Failover);
+    public static readonly FindingKind FloatingIpMissing = Add(
+        "floating_ip_missing",
+        Writes,
+        None,
+        "client_address_down",
+        "client_address_replica"
+    );
+    public static readonly FindingKind FloatingIpNotListening = Add(
+        "floating_ip_not_listening",
+        Writes,
+        None,
+        "client_address_down"
+    );
+    public static readonly FindingKind FloatingIpSubnet = Add("floating_ip_subnet", Writes, Setup);
+    public static readonly FindingKind ClientAddressDown = Add("client_address_down", Writes);
+    public static readonly FindingKind ClientAddressReplica = Add("client_address_replica", Writes);
 
     // The hosts, and the protection of the cluster.
 

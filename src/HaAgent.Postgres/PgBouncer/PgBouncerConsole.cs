@@ -18,6 +18,21 @@ public sealed record PooledDatabase(string Name, PoolerAddress Server, int Conne
 
     /// <summary>The database's own <c>pool_mode</c>; empty if the global setting applies.</summary>
     public string PoolMode { get; init; } = "";
+
+    /// <summary>Whether <c>DISABLE</c> makes the database reject new clients.</summary>
+    public bool IsDisabled { get; init; }
+
+    /// <summary>How many server connections one user can get, including the reserve pool.</summary>
+    public int Capacity { get; init; }
+}
+
+/// <summary>A row of <c>SHOW POOLS</c>.</summary>
+/// <param name="Clients">The number of clients, including those that wait for a server connection.</param>
+/// <param name="Servers">The number of server connections that have logged in.</param>
+public sealed record PoolUsage(string Database, int Clients, int WaitingClients, int MaxWaitSeconds, int Servers)
+{
+    /// <summary>Whether a server connection is being opened.</summary>
+    public bool IsConnecting { get; init; }
 }
 
 /// <summary>One client's uninterrupted use of a server connection. It is equal in two polls if it continues.</summary>
@@ -35,8 +50,16 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     private const int AbandonedLoginSeconds = 10;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private static readonly string[] HarmlessResumeErrors = ["not paused", "no such database"];
+    private static readonly string[] ServerCountColumns = ["sv_active", "sv_idle", "sv_used", "sv_tested"];
+
+    /// <summary>
+    /// Polls share a connection, because PgBouncer logs each login. It is not kept forever, because a PgBouncer that is
+    /// shutting down may wait for all of its clients.
+    /// </summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(30);
 
     private SqlSession? _session;
+    private Instant _reconnectAt;
 
     public PoolerAddress Address => address;
 
@@ -45,6 +68,9 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         [
             .. from row in await ShowAsync("DATABASES", cancellationToken)
             where row("name") != AdminDatabase
+            let reserve = ToInteger(row("reserve_pool") + row("reserve_pool_size")) // renamed in PgBouncer 1.24
+            let size = ToInteger(row("pool_size")) + reserve
+            let limit = ToInteger(row("max_connections"))
             select new PooledDatabase(
                 row("name"),
                 new PoolerAddress(row("host"), ToInteger(row("port"))),
@@ -54,16 +80,53 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             {
                 MinPoolSize = ToInteger(row("min_pool_size")),
                 PoolMode = row("pool_mode"),
+                IsDisabled = row("disabled") == "1",
+                Capacity = limit > 0 ? Math.Min(size, limit) : size,
+            },
+        ];
+
+    /// <summary>Like <see cref="GetDatabasesAsync"/>, but replaces a connection that is old or broken.</summary>
+    public async Task<IReadOnlyList<PooledDatabase>> PollDatabasesAsync(CancellationToken cancellationToken)
+    {
+        if (Instant.Now(clock) < _reconnectAt)
+        {
+            try
+            {
+                return await GetDatabasesAsync(cancellationToken);
+            }
+            catch (PgBouncerException)
+            {
+                // The pooler may have been restarted, so only a new connection shows whether it is down.
+            }
+        }
+
+        await DisposeAsync();
+        _reconnectAt = Instant.Zero;
+        var databases = await GetDatabasesAsync(cancellationToken);
+        _reconnectAt = Instant.Now(clock) + ConnectionLifetime;
+        return databases;
+    }
+
+    /// <summary>Returns the pools, including that of the admin console.</summary>
+    public async Task<IReadOnlyList<PoolUsage>> GetPoolsAsync(CancellationToken cancellationToken) =>
+        [
+            .. from row in await ShowAsync("POOLS", cancellationToken)
+            let waiting = ToInteger(row("cl_waiting"))
+            select new PoolUsage(
+                row("database"),
+                ToInteger(row("cl_active")) + waiting,
+                waiting,
+                ToInteger(row("maxwait")),
+                ServerCountColumns.Sum(column => ToInteger(row(column)))
+            )
+            {
+                IsConnecting = ToInteger(row("sv_login")) > 0,
             },
         ];
 
     /// <summary>Returns the databases for which a server connection is being opened.</summary>
     public async Task<IReadOnlyList<string>> GetConnectingDatabasesAsync(CancellationToken cancellationToken) =>
-        [
-            .. from row in await ShowAsync("POOLS", cancellationToken)
-            where ToInteger(row("sv_login")) > 0
-            select row("database"),
-        ];
+        [.. (await GetPoolsAsync(cancellationToken)).Where(pool => pool.IsConnecting).Select(pool => pool.Database)];
 
     /// <summary>Returns the databases in which a client still uses a server connection from before a reload.</summary>
     public async Task<IReadOnlyList<string>> GetObsoleteDatabasesAsync(CancellationToken cancellationToken) =>
@@ -276,9 +339,13 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
                 $"PgBouncer at {address} did not accept {step} for the user {user}: {reason}. Check {PgBouncerOptions.Section}.authentication, and admin_users and auth_file in pgbouncer.ini",
                 error
             )
+            {
+                Reason = reason,
+            }
             : new PgBouncerException($"PgBouncer at {address} does not respond: {reason}", error)
             {
                 IsUnreachable = true,
+                Reason = reason,
             };
     }
 }

@@ -7,4 +7,7 @@ public sealed class PgBouncerException(string message, Exception? cause = null) 
 {
     /// <summary>Whether the pooler gave no response, as opposed to rejecting the login or a command.</summary>
     public bool IsUnreachable { get; init; }
+
+    /// <summary>The error of the pooler or of the network, without the address and the advice.</summary>
+    public string? Reason { get; init; }
 }

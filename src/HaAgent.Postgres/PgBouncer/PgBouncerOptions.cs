@@ -36,6 +36,13 @@ public sealed record PgBouncerOptions
 
     public required UserCredentials User { get; init; }
 
+    /// <summary>Whether any pooler is paused before the primary stops.</summary>
+    public bool PausesPoolers => this is { Poolers.IsEmpty: false } or { Poolers: null, DatabasesFile: not null };
+
+    /// <summary>Returns whether this is the local pooler, and the agent neither repoints nor pauses it.</summary>
+    public bool OnlyMonitors(PoolerAddress pooler) =>
+        pooler == Address && DatabasesFile is null && Poolers?.Contains(pooler) != true;
+
     /// <summary>
     /// Returns whether a database of a running pooler may belong to an entry that follows the leader.
     /// </summary>

@@ -12,11 +12,14 @@ public sealed record PoolerAddress(string Host, int Port)
     private const int DefaultPoolerPort = 6432;
     private const int DefaultPostgresPort = 5432;
 
-    internal bool IsLoopback =>
-        Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
+    /// <summary>Whether this is a loopback address or a Unix socket, which PgBouncer may show as no host.</summary>
+    public bool IsLoopback =>
+        Host is "localhost" or "" or ['/', ..]
+        || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
     /// <summary>Parses a pooler's <c>HOST</c> or <c>HOST:PORT</c>. Returns null if the text is invalid.</summary>
-    public static PoolerAddress? Parse(string text) => Create(ValueParsers.ParseHostAndPort(text, DefaultPoolerPort));
+    public static PoolerAddress? Parse(string text, int defaultPort = DefaultPoolerPort) =>
+        Create(ValueParsers.ParseHostAndPort(text, defaultPort));
 
     /// <summary>Returns the server address in a member's <c>conn_url</c>, or null if it has no valid one.</summary>
     public static PoolerAddress? FromConnUrl(string? url) => Create(MemberUrl.GetAddress(url, DefaultPostgresPort));

@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Guard.Linux;
 using HaAgent.Model.Settings;
@@ -51,7 +48,6 @@ public static class PostgresPreflight
             await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, cancellationToken);
         }
 
-        CheckListen(options, problems);
         if (LayoutCheck.FindProblemAsException(options, dynamicConfig) is { } layoutError)
         {
             problems.Add(layoutError);
@@ -211,62 +207,6 @@ public static class PostgresPreflight
                 options.DataDirectory,
                 $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade the cluster."
             );
-        }
-    }
-
-    /// <summary>
-    /// Checks that the listen addresses can be bound. The check is skipped if the local server is already running,
-    /// because that server is using the port.
-    /// </summary>
-    private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
-    {
-        if (LayoutCheck.IsServerRunning(options))
-        {
-            return;
-        }
-
-        var listen = string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}");
-        foreach (var address in options.ListenAddresses.Split(',').Select(ParseListenAddress).OfType<IPAddress>())
-        {
-            problems.Add("postgresql.listen", listen, GetBindError(address, options.Port));
-        }
-    }
-
-    private static IPAddress? ParseListenAddress(string host)
-    {
-        if (host is "*")
-        {
-            return IPAddress.Any;
-        }
-
-        return IPAddress.TryParse(host, out var parsed) ? parsed : null;
-    }
-
-    /// <summary>Returns why the address cannot be bound, or null if it can.</summary>
-    private static string? GetBindError(IPAddress address, int port)
-    {
-        try
-        {
-            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            // Use the same socket option as PostgreSQL.
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, optionValue: true);
-            socket.Bind(new IPEndPoint(address, port));
-            return null;
-        }
-        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
-        {
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"Port {port} is already in use. Stop the process that listens on it, or choose another port."
-            );
-        }
-        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
-        {
-            return $"{address} is not an address of this host.";
-        }
-        catch (SocketException e)
-        {
-            return $"cannot be listened on: {e.Message}.";
         }
     }
 }

@@ -47,8 +47,6 @@ internal static class NodeProblem
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
         ?? FindPauseProblem(view)
-        ?? view.Pooler?.Problem
-        ?? FindFloatingIpProblem(view)
         ?? FindLogicalSlotProblem(view)
         ?? FindMarginProblem(view);
 
@@ -86,9 +84,6 @@ internal static class NodeProblem
         view.Postgres.UnarchivedWalFiles is > 0 and var count
             ? $"{count} WAL file(s) from its time as primary are not archived yet; {SeeLog}"
             : null;
-
-    private static string? FindFloatingIpProblem(NodeView view) =>
-        view.FloatingIp?.Problem is { } problem ? $"floating IP address: {problem}" : null;
 
     private static string Advise(NodeView view, WaitEnd.Operator wait) => wait.Describe(view.Scope, view.Self);
 

@@ -8,7 +8,7 @@ namespace HaAgent.Runtime.Ports;
 /// </summary>
 public interface IFloatingIp
 {
-    /// <summary>Raised on any thread when an address has moved, or its problem has changed.</summary>
+    /// <summary>Raised on any thread when an address has moved.</summary>
     event Action? Changed;
 
     /// <summary>The current state, or null if no address is configured. The property does not block.</summary>

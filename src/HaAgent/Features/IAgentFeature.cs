@@ -1,4 +1,5 @@
 using HaAgent.Configuration.Local;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.ProcessOptions;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,10 +25,17 @@ internal interface IAgentFeature
 /// <summary>The input and the findings of <see cref="IAgentFeature.CheckAsync"/>.</summary>
 /// <param name="Options">The options, read without the invalid settings.</param>
 /// <param name="IgnoresListenPorts">Whether a port that is in use is accepted (the <c>-i</c> option).</param>
+/// <param name="Findings">Those that are not OK are printed as warnings, whatever their severity.</param>
 internal sealed record FeatureCheck(
     LocalConfiguration Local,
     FeatureOptions Options,
     bool IgnoresListenPorts,
     List<ConfigurationException> Errors,
-    List<string> Warnings
-);
+    List<Finding> Findings
+)
+{
+    public AdviceCommands Commands => new(Local.Scope, Local.Name);
+
+    /// <summary>Returns a finding as one line, with its advice and its command.</summary>
+    public static string Format(Finding finding) => $"{finding}. {finding.Advice} Run: {finding.Command}";
+}

@@ -13,6 +13,7 @@ internal static class AgentFeatures
     [
         new Doctor.DoctorFeature(),
         new Web.WebFeature(),
+        new Routing.Clients.ClientAddressFeature(),
         new Routing.HaProxy.HaProxyFeature(),
         new Routing.PgBouncer.PgBouncerFeature(),
         new Routing.FloatingIp.FloatingIpFeature(),

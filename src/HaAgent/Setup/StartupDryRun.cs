@@ -7,6 +7,7 @@ using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
 using HaAgent.Features;
 using HaAgent.Guarding;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.Postgres.Preflight;
@@ -77,11 +78,14 @@ internal static class StartupDryRun
         var options = local.Schema.Sections.Select(section =>
             ReadCollectingErrors(local.Root, section.ReadOptions, errors)
         );
-        var check = new FeatureCheck(local, new([.. options]), ignoreListenPort, errors, warnings);
+        var check = new FeatureCheck(local, new([.. options]), ignoreListenPort, errors, Findings: []);
         foreach (var feature in AgentFeatures.All)
         {
             await CheckFeatureAsync(feature, check, cancellationToken);
         }
+
+        var findings = check.Findings.Where(finding => finding.Severity != Severity.Ok);
+        warnings.AddRange(findings.Select(FeatureCheck.Format).Distinct());
 
         warnings.AddRange(GetAgentWarnings(local.Root));
         ImmutableArray<string> problems =

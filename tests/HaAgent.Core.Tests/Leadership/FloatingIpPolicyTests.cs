@@ -82,14 +82,14 @@ public class FloatingIpPolicyTests
     public void ShortensLifetimeBeforeLease_WhenTtlIsLowered()
     {
         using var node = new VirtualNode("""{"ttl":120,"loop_wait":10,"retry_timeout":10}""").StartAsLeader();
-        node.FloatingIp.Latest = new(IsHeld: true, node.Dcs.LockExpiresAt, Problem: null);
+        node.FloatingIp.Latest = new(IsHeld: true, node.Dcs.LockExpiresAt);
 
         node.Time.Run(TimeSpan.FromSeconds(1), () => node.Dcs.WriteConfig("""{"ttl":30}"""));
         var claim = node.StatusCache.Latest!.FloatingIpClaim;
         Assert.Equal(120, node.Dcs.LockTtl.TotalSeconds);
         Assert.True(claim.Until < node.Time.Now + Ttl);
 
-        node.FloatingIp.Latest = new(IsHeld: true, claim.Until, Problem: null);
+        node.FloatingIp.Latest = new(IsHeld: true, claim.Until);
         node.Time.Run(TimeSpan.FromSeconds(11));
         Assert.Equal(Ttl, node.Dcs.LockTtl);
     }

@@ -1,5 +1,11 @@
+using System.Text.RegularExpressions;
+using HaAgent.Model.Formats;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.PgBouncer;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Doctor;
 
@@ -18,35 +24,111 @@ public class DoctorPoolerTests : DoctorTestBase
         monitored.Remove("poolers");
         monitored["address"] = pooler.Address;
         PgBouncerServer.Configure(Cluster.Nodes[1], monitored);
-        await Cluster.StartAgentsAsync();
+        Cluster.Nodes[0].Start();
         var port = (await Cluster.WaitForLeaderAsync(LongTimeout)).Configuration.PostgresPort;
+        Cluster.Nodes[1].Start();
 
         // No follower runs, so the pooler keeps the address that it started with.
-        await ExpectAsync("no database of PgBouncer at .* points to the leader at .*: app points to 127.0.0.1:1$");
+        await ExpectAsync("critical pooler_not_following .*app points to 127.0.0.1:1,");
 
-        await File.WriteAllTextAsync(pooler.DatabasesFile, $"[databases]\napp = host=127.0.0.1 port={port}\n");
+        var entry = $"[databases]\napp = host=127.0.0.1 port={port} dbname=postgres pool_size=1\n";
+        await File.WriteAllTextAsync(pooler.DatabasesFile, entry);
         await pooler.RunAsync("RELOAD");
         await pooler.RunAsync("SET server_login_retry = 15");
         await pooler.RunAsync("PAUSE app");
-        await ExpectAsync(".* has paused databases: app$", ".* has server_login_retry = 15");
+        var report = await ExpectAsync("critical pooler_paused .*app is paused", "warning pooler_login_retry .*= 15");
+        await FollowPoolerAdviceAsync(report, "pooler_paused");
+        await FollowPoolerAdviceAsync(report, "pooler_login_retry");
 
-        await pooler.RunAsync("SET server_login_retry = 1");
-        await pooler.RunAsync("RESUME app");
+        await pooler.RunAsync("DISABLE app");
+        await FollowPoolerAdviceAsync(await ExpectAsync("critical pooler_paused .*app is disabled"), "pooler_paused");
+        await AssertWaitingClientsAreReportedAsync(pooler);
         await ExpectAsync();
 
         // Like --validate-config, doctor also checks the entries that do not point to the leader now.
         await File.AppendAllTextAsync(pooler.DatabasesFile, "other = host=127.0.0.1 port=1 min_pool_size=2\n");
         await pooler.RunAsync("RELOAD");
-        await ExpectAsync(".* has min_pool_size = 2 for the database other");
+        await ExpectAsync("warning pooler_min_pool_size .*min_pool_size = 2 for the database other");
 
         pooler.Process.Freeze();
-        await ExpectAsync("PgBouncer at .* does not respond: timed out$");
+        report = await ExpectAsync("critical pooler_down a: .*timed out", "warning pooler_down b: .*timed out");
+        Assert.Equal("no", report.GetAnswer("writes"));
     }
 
-    /// <summary>Waits until the check reports exactly these warnings, all from the first member.</summary>
-    private Task<DoctorResult> ExpectAsync(params string[] messages) =>
-        WaitForProblemsOfCheckAsync(
-            "poolers",
-            [.. messages.Select(message => $"^warning poolers {Cluster.Nodes[0].Name}: {message}")]
-        );
+    [Fact]
+    public async Task WarnsOfPoolsThatExceedMaxConnections()
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var node = Cluster.Nodes[0];
+        await using var first = await StartPoolerAsync("p1");
+        await using var second = await StartPoolerAsync("p2");
+        await using var third = await StartPoolerAsync("p3");
+        PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(first, [first, second, third]));
+        await Cluster.StartAgentsAsync();
+
+        var report = await WaitForCauseAsync("pooler_pools_too_large");
+        Assert.Contains("3 pools allow 105 connections", report.Problems[0], StringComparison.Ordinal);
+
+        await FollowAdviceAsync(report, "pooler_pools_too_large", "--force");
+        await FollowAdviceAsync(await WaitForCauseAsync("pending_restart"), "pending_restart", "--force");
+        await ExpectAsync();
+        Assert.Equal("128", await node.QueryAsync("SHOW max_connections"));
+
+        async Task<PgBouncerServer> StartPoolerAsync(string name)
+        {
+            var pooler = await PgBouncerServer.StartAsync(Path.Join(Cluster.RootDirectory, name), "unused");
+            var entry = $"[databases]\napp = host=127.0.0.1 port={node.Configuration.PostgresPort} pool_size=35\n";
+            await File.WriteAllTextAsync(pooler.DatabasesFile, entry);
+            await pooler.RunAsync("RELOAD");
+            return pooler;
+        }
+    }
+
+    private static async Task FollowPoolerAdviceAsync(DoctorResult report, string id)
+    {
+        string[] environment =
+        [
+            $"PGPASSWORD={PgBouncerServer.AdminPassword}",
+            $"PATH={PostgresInstallation.BinDirectory}",
+        ];
+        var command = ShellArguments.Split(report.GetCommand(id));
+        (await CommandRunner.RunAsync("/usr/bin/env", [.. environment, .. command], LongTimeout)).EnsureSuccess();
+    }
+
+    private async Task AssertWaitingClientsAreReportedAsync(PgBouncerServer pooler)
+    {
+        var target = $"{Cluster.Nodes[0].ConnectionString};Port={pooler.Port};Database=app;Command Timeout=0";
+        await using var holder = new NpgsqlConnection(target);
+        await using var waiter = new NpgsqlConnection(target);
+        await holder.OpenAsync();
+        await waiter.OpenAsync();
+
+        await pooler.RunAsync("SET max_client_conn = 2");
+        await FollowPoolerAdviceAsync(await ExpectAsync("critical pooler_full"), "pooler_full");
+
+        await pooler.RunAsync("PAUSE");
+        await using var begin = new NpgsqlCommand("BEGIN", holder);
+        var beginning = begin.ExecuteNonQueryAsync();
+        await ExpectAsync("critical pooler_no_server");
+        await pooler.RunAsync("RESUME");
+        await beginning;
+
+        await using var query = new NpgsqlCommand("SELECT 1", waiter);
+        var waiting = query.ExecuteNonQueryAsync();
+        await ExpectAsync("pooler_clients_waiting .*all 1 server connections are in use");
+        await holder.CloseAsync();
+        await waiting;
+    }
+
+    /// <summary>Waits until doctor reports exactly these problems of poolers, or else that they work.</summary>
+    private Task<DoctorResult> ExpectAsync(params string[] patterns) =>
+        WaitForAsync(report =>
+        {
+            var problems = report.Problems.Where(IsAboutPooler).ToList();
+            return report.Findings.Any(IsAboutPooler) && problems.Count == patterns.Length
+                ? patterns.Where(pattern => !problems.Exists(line => Regex.IsMatch(line, pattern)))
+                : patterns.DefaultIfEmpty("no problem");
+        });
+
+    private static bool IsAboutPooler(string finding) => finding.Contains(" pooler_", StringComparison.Ordinal);
 }

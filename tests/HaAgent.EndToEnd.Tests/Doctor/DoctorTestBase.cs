@@ -56,7 +56,7 @@ public abstract class DoctorTestBase : ClusterTestBase
 
     private static bool Matches(string line, string pattern) => Regex.IsMatch(line, pattern);
 
-    private async Task<DoctorResult> WaitForAsync(Func<DoctorResult, IEnumerable<string>> findMismatches)
+    protected async Task<DoctorResult> WaitForAsync(Func<DoctorResult, IEnumerable<string>> findMismatches)
     {
         DoctorResult? last = null;
         try

@@ -41,7 +41,7 @@ public class SupportBundleTests : DoctorTestBase
         using var directory = TempDirectory.Create("bundle");
         await StartClusterAsync(TestCertificates.Create(directory.Path));
         var leader = await Cluster.WaitForLeaderAsync(LongTimeout);
-        await WaitForOnlyProblemsAsync("warning poolers .: PgBouncer at 127.0.0.1:1 does not respond");
+        await WaitForOnlyProblemsAsync("critical pooler_down .: PgBouncer at 127.0.0.1:1 does not respond");
         await PlantSecretsInLogsAsync(leader);
 
         var path = directory.GetFilePath("bundle.tar.gz");

@@ -160,7 +160,7 @@ public class PgBouncerHandoverTests : PoolerTestBase
 
         await pooler.Process.KillAsync();
 
-        await WaitForListedProblemAsync(leader, "PgBouncer does not respond");
+        await WaitForListedProblemAsync(leader, $"PgBouncer at {pooler.Address} does not respond");
         Assert.Equal("0", await GetMetricAsync(leader, "haagent_pgbouncer_up"));
         Assert.Equal(503, await leader.Rest.CheckHealthAsync("/pgbouncer"));
         Assert.Equal(503, await leader.Rest.CheckHealthAsync("/primary?pgbouncer=up"));

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Settings;
@@ -50,21 +48,6 @@ public class PostgresPreflightTests
             problem.Contains("contains a cluster of PostgreSQL 9", StringComparison.Ordinal)
         );
         Directory.Delete(dataDirectory, recursive: true);
-    }
-
-    [Fact]
-    public async Task RejectsUsedPortAndForeignAddress()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var port = ((IPEndPoint)listener.LocalEndpoint).Port;
-
-        Assert.Contains(await CheckAsync(section => section["listen"] = $"127.0.0.1:{port}"), problem =>
-            problem.Contains($"Port {port} is already in use", StringComparison.Ordinal)
-        );
-        Assert.Contains(await CheckAsync(section => section["listen"] = "192.0.2.1:5432"), problem =>
-            problem.Contains("is not an address of this host", StringComparison.Ordinal)
-        );
     }
 
     [Fact]

@@ -96,13 +96,11 @@ public class FloatingAddressTests
 
         var warnings = string.Join(
             '\n',
-            FloatingIpOptions
-                .Read(root)
-                .SelectMany(address => FloatingIpChecks.GetWarnings(root, address, hasLocalPooler: false))
+            FloatingIpOptions.Read(root).Select(address => FloatingIpChecks.CheckListen(root, address))
         );
 
-        Assert.Contains("will not listen on 2001:db8::100", warnings, StringComparison.Ordinal);
-        Assert.DoesNotContain("will not listen on 192.0.2.100", warnings, StringComparison.Ordinal);
+        Assert.Contains("not listen on the floating IP address 2001:db8::100", warnings, StringComparison.Ordinal);
+        Assert.DoesNotContain("not listen on the floating IP address 192.0.2.100", warnings, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -110,10 +108,8 @@ public class FloatingAddressTests
     {
         var address = new FloatingIpOptions(System.Net.IPAddress.Parse("127.0.0.100"), "lo");
 
-        var warnings = string.Join('\n', FloatingIpChecks.GetWarnings([], address, hasLocalPooler: true));
-
         Assert.Null(FloatingIpChecks.FindError(address));
-        Assert.DoesNotContain("subnet", warnings, StringComparison.Ordinal);
+        Assert.Null(FloatingIpChecks.CheckSubnet(address));
     }
 
     /// <summary>Each level of the kernel's timer wheel has 63 usable slots, and is eight times as coarse.</summary>

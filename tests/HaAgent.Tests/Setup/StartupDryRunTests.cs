@@ -186,7 +186,10 @@ public sealed class StartupDryRunTests : IDisposable
             Assert.StartsWith("haagent.pgbouncer.address: ", problem, StringComparison.Ordinal)
         );
         Assert.Contains("192.0.2.7 is in no subnet of the interface lo", warnings, StringComparison.Ordinal);
-        Assert.Equal(needsPostgres, warnings.Contains("will not listen on 192.0.2.7", StringComparison.Ordinal));
+        Assert.Equal(
+            needsPostgres,
+            warnings.Contains("not listen on the floating IP address 192.0.2.7", StringComparison.Ordinal)
+        );
     }
 
     [Fact]

@@ -3,11 +3,12 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Configuration.Options;
 using HaAgent.Linux;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
+using HaAgent.Routing.Clients;
 
 namespace HaAgent.Routing.FloatingIp;
 
@@ -24,16 +25,26 @@ internal static class FloatingIpChecks
     /// Returns the warnings of <c>--validate-config</c>. They are not errors, because a correct file can cause them:
     /// a shell lacks the capabilities of the service, and the host that answers for the address can be the primary.
     /// </summary>
-    /// <param name="hasLocalPooler">Whether clients may connect to a pooler instead of PostgreSQL.</param>
-    public static IEnumerable<string> GetWarnings(JsonObject root, FloatingIpOptions options, bool hasLocalPooler)
+    public static IEnumerable<Finding> CheckOwner(FloatingIpOptions options) =>
+        FindOwnerProblems(options).OfType<string>().Select(ReportMissing);
+
+    public static Finding ReportMissing(string problem) =>
+        FindingCatalog.FloatingIpMissing.Critical(
+            $"floating IP address: {problem}",
+            evidence: null,
+            "Correct the host or haagent.floating_ip. The agent keeps trying.",
+            AdviceCommands.ShowIpAddresses()
+        );
+
+    /// <summary>Connects to an address that this host holds. A server must respond on one of the ports.</summary>
+    public static async Task<Finding> ProbeAsync(IPAddress address, IEnumerable<int> ports, TimeProvider clock)
     {
-        string?[] problems =
-        [
-            .. FindOwnerProblems(options),
-            FindSubnetProblem(options),
-            hasLocalPooler ? null : FindListenProblem(root, options),
-        ];
-        return problems.OfType<string>().Select(problem => $"{FloatingIpOptions.Section}: {problem}.");
+        var errors = await Task.WhenAll(
+            ports.Select(port => ClientProbe.FindErrorAsync(new($"{address}", port), clock))
+        );
+        return errors.Any(error => error is null)
+            ? FindingCatalog.FloatingIpNotListening.Ok($"the floating IP address {address} accepts connections")
+            : ReportNotListening(address, errors[0]);
     }
 
     /// <summary>Returns the first problem that the agent can find without sending a packet, or null.</summary>
@@ -108,7 +119,7 @@ internal static class FloatingIpChecks
             : DescribeConflict(options, owner) + ", which is correct only if that host is the primary";
     }
 
-    private static string? FindSubnetProblem(FloatingIpOptions options)
+    public static Finding? CheckSubnet(FloatingIpOptions options)
     {
         var subnets = Array
             .Find(NetworkInterface.GetAllNetworkInterfaces(), candidate => candidate.Name == options.Interface)
@@ -117,16 +128,31 @@ internal static class FloatingIpChecks
             .Select(own => new IPNetwork(own.Address, own.PrefixLength));
         return subnets is null || subnets.Any(subnet => subnet.Contains(options.Address))
             ? null
-            : $"{options.Address} is in no subnet of the interface {options.Interface}, so clients may not reach it";
+            : FindingCatalog.FloatingIpSubnet.Warning(
+                $"the floating IP address {options.Address} is in no subnet of the interface {options.Interface}",
+                evidence: null,
+                "Clients reach it only if it is routed there. Otherwise, correct haagent.floating_ip.",
+                AdviceCommands.ShowIpAddresses()
+            );
     }
 
-    private static string? FindListenProblem(JsonObject root, FloatingIpOptions options)
+    /// <summary>Predicts the result of <see cref="ProbeAsync"/> on a host that does not hold the address.</summary>
+    public static Finding? CheckListen(JsonObject root, FloatingIpOptions options)
     {
         var listen = ValueParsers.GetText((root["postgresql"] as JsonObject)?["listen"]);
         var hosts = (ValueParsers.ParseHostAndPort(listen, defaultPort: 0)?.Host ?? "").Split(',');
         var wildcard = options.Address.AddressFamily == AddressFamily.InterNetwork ? "0.0.0.0" : "::";
-        return hosts.Select(host => host.Trim(' ', '[', ']')).Intersect(["*", wildcard]).Any()
+        return hosts.Select(host => host.Trim(' ', '[', ']')).Intersect(["*", wildcard, $"{options.Address}"]).Any()
             ? null
-            : $"PostgreSQL will not listen on {options.Address}; use \"*\" as the host in postgresql.listen";
+            : ReportNotListening(options.Address, $"postgresql.listen is {listen}").ForRole(isLeader: false);
     }
+
+    private static Finding ReportNotListening(IPAddress address, string? evidence) =>
+        FindingCatalog.FloatingIpNotListening.Critical(
+            $"PostgreSQL does not listen on the floating IP address {address}",
+            evidence,
+            "Use \"*\" as the host in postgresql.listen, and restart the service, on the replicas first. "
+                + "If the address is meant for a proxy, add it with that port to haagent.client_addresses.",
+            AdviceCommands.RestartAgentAndServer()
+        );
 }

@@ -1,8 +1,13 @@
+using System.Text.Json.Nodes;
+using HaAgent.Checks;
 using HaAgent.Features;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest.Metrics;
+using HaAgent.Routing.Clients;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
@@ -20,10 +25,9 @@ internal sealed class FloatingIpFeature : IAgentFeature
         var root = check.Local.Root;
         var addresses = GetAddresses(check.Options);
         check.Errors.AddRange(addresses.Select(FloatingIpChecks.FindError).OfType<ConfigurationException>());
-        var hasLocalPooler = check.Options.Find<PgBouncerOptions>()?.Address is not null;
-        check.Warnings.AddRange(
-            addresses.SelectMany(address => FloatingIpChecks.GetWarnings(root, address, hasLocalPooler)).Distinct()
-        );
+        check.Findings.AddRange(addresses.SelectMany(FloatingIpChecks.CheckOwner));
+        check.Findings.AddRange(CheckSubnets(check.Options));
+        check.Findings.AddRange(CheckListen(root, check.Options));
         return Task.CompletedTask;
     }
 
@@ -35,11 +39,77 @@ internal sealed class FloatingIpFeature : IAgentFeature
         services.AddSingleton<FeatureMetrics>(WriteMetrics);
         services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, StopAsync));
 
+        const string Subject = "the floating IP address";
+        var leader = new ServingLeader(agent.Status, agent.Clock);
+        services.AddSingleton(
+            new NodeCheck(Subject, Question.Writes, CheckSchedule.Continuous, check =>
+                CheckAddressesAsync(check, addresses.Problem, leader.Current?.Name == check.Status.Name, agent.Clock)
+            )
+        );
+        services.AddSingleton(
+            new NodeCheck(Subject, Question.Writes, CheckSchedule.Rare, check =>
+                Task.FromResult(CheckSubnets(check.Options.Features))
+            )
+        );
+
         void Apply(AgentOptions options) => addresses.ApplyOptions([.. GetAddresses(options.Features)]);
 
         // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
         ValueTask StopAsync() =>
             agent.Postgres.Latest.IsRunning ? ValueTask.CompletedTask : new(addresses.RemoveAsync());
+    }
+
+    private static async Task<IEnumerable<Finding>> CheckAddressesAsync(
+        CheckContext check,
+        string? problem,
+        bool isServing,
+        TimeProvider clock
+    )
+    {
+        var (root, features) = (check.Options.Local.Root, check.Options.Features);
+        var isWanted = check.Status.FloatingIpClaim.Action == FloatingIpAction.Hold;
+        if (problem is not null)
+        {
+            return [FloatingIpChecks.ReportMissing(problem).ForRole(isWanted)];
+        }
+
+        if (!isWanted || !isServing || check.Status.FloatingIp is not { IsHeld: true })
+        {
+            return CheckListen(root, features);
+        }
+
+        var ports = GetPoolerPorts(root, features).Prepend(check.Options.Postgres.Port);
+        return await Task.WhenAll(
+            GetUnlistedAddresses(root, features)
+                .Select(entry => FloatingIpChecks.ProbeAsync(entry.Address, ports, clock))
+        );
+    }
+
+    private static IEnumerable<Finding> CheckSubnets(FeatureOptions features) =>
+        GetAddresses(features).Select(FloatingIpChecks.CheckSubnet).OfType<Finding>();
+
+    private static IEnumerable<Finding> CheckListen(JsonObject root, FeatureOptions features) =>
+        GetPoolerPorts(root, features).Any()
+            ? []
+            : GetUnlistedAddresses(root, features)
+                .Select(entry => FloatingIpChecks.CheckListen(root, entry))
+                .OfType<Finding>();
+
+    /// <summary>Returns the ports of the poolers on this host, for which the addresses may be meant.</summary>
+    private static IEnumerable<int> GetPoolerPorts(JsonObject root, FeatureOptions features)
+    {
+        var published = PoolerAddress.Parse(PostgresSchema.ProxyAddress.ReadOrDefault(root) ?? "");
+        return new[] { features.Find<PgBouncerOptions>()?.Address?.Port, published?.Port }.OfType<int>();
+    }
+
+    /// <summary>Omits the addresses that <c>haagent.client_addresses</c> lists with the port of a proxy.</summary>
+    private static IEnumerable<FloatingIpOptions> GetUnlistedAddresses(JsonObject root, FeatureOptions features)
+    {
+        var proxies =
+            from client in ClientAddressSchema.Addresses.ReadOrDefault(root) ?? []
+            where client.Port != PostgresSchema.Listen.ReadOrDefault(root).Port
+            select client.Host;
+        return GetAddresses(features).ExceptBy(proxies, entry => $"{entry.Address}");
     }
 
     private static IReadOnlyList<FloatingIpOptions> GetAddresses(FeatureOptions options) =>

@@ -26,7 +26,8 @@ internal sealed class FloatingIpService : IFloatingIp
     private ImmutableArray<FloatingIpOptions> _options = [];
     private FloatingIpClaim _claim = new(FloatingIpAction.Wait);
     private Instant _claimValidUntil;
-    private FloatingIpReading _reading = new(IsHeld: false, Instant.Zero, Problem: null);
+    private FloatingIpReading _reading = new(IsHeld: false, Instant.Zero);
+    private string? _problem;
     private TaskCompletionSource? _removal;
     private int _wakeDescriptor = -1;
 
@@ -48,6 +49,9 @@ internal sealed class FloatingIpService : IFloatingIp
             }
         }
     }
+
+    /// <summary>Why an address cannot be managed, without a final period; null if there is no problem.</summary>
+    public string? Problem => Volatile.Read(ref _problem);
 
     /// <summary>Replaces the configured addresses. An address that is no longer configured is removed.</summary>
     public void ApplyOptions(ImmutableArray<FloatingIpOptions> options)
@@ -166,13 +170,13 @@ internal sealed class FloatingIpService : IFloatingIp
     {
         var reading = new FloatingIpReading(
             IsHeld: addresses.Count > 0 && addresses.TrueForAll(address => address.IsHeld),
-            addresses.Select(address => address.GoneBy).DefaultIfEmpty().Max(),
-            addresses.Select(address => address.Problem).FirstOrDefault(problem => problem is not null)
+            addresses.Select(address => address.GoneBy).DefaultIfEmpty().Max()
         );
         bool hasChanged;
         lock (_lock)
         {
-            hasChanged = (reading.IsHeld, reading.Problem) != (_reading.IsHeld, _reading.Problem);
+            hasChanged = reading.IsHeld != _reading.IsHeld;
+            _problem = addresses.Select(address => address.Problem).FirstOrDefault(problem => problem is not null);
             _reading = reading;
         }
 

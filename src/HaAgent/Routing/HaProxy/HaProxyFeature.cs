@@ -1,7 +1,14 @@
+using System.Net.Sockets;
+using HaAgent.Checks;
 using HaAgent.Configuration.Options;
 using HaAgent.Features;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
+using HaAgent.Routing.Clients;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -19,9 +26,32 @@ internal sealed class HaProxyFeature : IAgentFeature
             return;
         }
 
-        check.Warnings.AddRange(
-            await HaProxyPreflight.GetWarningsAsync(options, check.Local, check.IgnoresListenPorts, cancellationToken)
-        );
+        var root = check.Local.Root;
+        var self = new Member
+        {
+            Name = check.Local.Name,
+            ConnUrl = "postgres://" + PostgresSchema.ConnectAddress.ReadOrDefault(root),
+            ApiUrl = "http://" + RestApiSchema.ConnectAddress.ReadOrDefault(root),
+        };
+        check.Findings.AddRange(await HaProxyFindings.CollectAsync(options, self, leader: null, TimeProvider.System));
+
+        var listen = ValueParsers.ParseHostAndPort(RestApiSchema.Listen.ReadOrDefault(root), defaultPort: 0);
+        if (check.IgnoresListenPorts || options.AgentCheckPort is not { } port || listen is not var (host, _))
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var socket in await AgentCheckListener.BindAsync(host, port, cancellationToken))
+            {
+                socket.Dispose();
+            }
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            check.Findings.Add(HaProxyFindings.ReportAgentPort(port, e.Message));
+        }
     }
 
     public void AddServices(IServiceCollection services, FeatureContext agent)
@@ -38,6 +68,19 @@ internal sealed class HaProxyFeature : IAgentFeature
             Progress = agent.Events.Routing,
         };
         services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, router.DisposeAsync));
+
+        var leader = new ServingLeader(agent.Status, agent.Clock);
+        services.AddSingleton(new NodeCheck("HAProxy", Question.Writes, CheckSchedule.Continuous, CheckRoutesAsync));
+
+        // Every member asks, because a socket may be reachable only from its own host.
+        async Task<IEnumerable<Finding>> CheckRoutesAsync(CheckContext check)
+        {
+            var options = check.Options.Features.Find<HaProxyOptions>()!;
+            var findings = check.Status.LastCluster?.FindMember(check.Status.Name) is { } self
+                ? await HaProxyFindings.CollectAsync(options, self, leader.Current, agent.Clock)
+                : [];
+            return findings.Append(router.ListenProblem).OfType<Finding>();
+        }
 
         void Apply(AgentOptions options) => router.Apply(options.Features.Find<HaProxyOptions>()!, options.Rest);
     }

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Events;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Status;
 
@@ -28,6 +29,9 @@ internal sealed class HaProxyRouter(
 
     /// <inheritdoc cref="HaProxyPusher.Progress"/>
     public RoutingProgress? Progress { get; init; }
+
+    /// <summary>Why the port of the agent check is not open; null if it is open or not configured.</summary>
+    public Finding? ListenProblem { get; private set; }
 
     /// <summary>Replaces the settings. Returns at once, and logs any problem later.</summary>
     public void Apply(HaProxyOptions options, RestApiOptions rest)
@@ -67,6 +71,7 @@ internal sealed class HaProxyRouter(
     )
     {
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        ListenProblem = null;
         var self = new Member
         {
             Name = identity.Name,
@@ -96,6 +101,7 @@ internal sealed class HaProxyRouter(
         try
         {
             var sockets = await BindWithRetryAsync(host, port, cancellationToken);
+            ListenProblem = null;
             HaProxyLog.Listening(log, port);
             var listener = new AgentCheckListener(status, clock, log);
             await Task.WhenAll(sockets.Select(socket => listener.RunAsync(socket, cancellationToken)));
@@ -120,6 +126,7 @@ internal sealed class HaProxyRouter(
             }
             catch (Exception e) when (e is SocketException or ArgumentException)
             {
+                ListenProblem = HaProxyFindings.ReportAgentPort(port, e.Message);
                 HaProxyLog.ListenFailed(log, level, port, e.Message);
             }
 

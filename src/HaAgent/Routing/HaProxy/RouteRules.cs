@@ -92,7 +92,8 @@ internal static class RouteRules
             && leader.Timeline < local.Timeline
         );
 
-    private static bool HasSelectedRole(Member member, bool isLeader, HaProxyCheck check) =>
+    /// <summary>Returns whether the check selects members in this role. The query is ignored.</summary>
+    public static bool HasSelectedRole(Member member, bool isLeader, HaProxyCheck check) =>
         check.Kind switch
         {
             HaProxyCheckKind.Primary => isLeader && member.HasPrimaryRole,

@@ -55,6 +55,14 @@ internal sealed class RuntimeApiClient(HaProxySocket address, TimeProvider clock
         };
     }
 
+    /// <summary>Returns the state of all frontends, backends and servers.</summary>
+    /// <exception cref="IOException">The socket is unreachable.</exception>
+    public async Task<IReadOnlyList<HaProxyStatistic>> GetStatisticsAsync(CancellationToken cancellationToken)
+    {
+        var rows = Array.ConvertAll(await SendAsync(["show stat"], cancellationToken), line => line.Split(','));
+        return [.. rows.Skip(1).Select(row => new HaProxyStatistic(rows[0], row))];
+    }
+
     /// <summary>Sets the health of the servers, in the given order.</summary>
     /// <exception cref="IOException">The socket is unreachable, or HAProxy has rejected a command.</exception>
     public async Task SetHealthAsync(

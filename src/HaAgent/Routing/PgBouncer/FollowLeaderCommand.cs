@@ -4,6 +4,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Features;
 using HaAgent.Linux;
 using HaAgent.Logging;
 using HaAgent.Model.Cluster;
@@ -87,27 +88,26 @@ internal static class FollowLeaderCommand
     public static async Task<int> ValidateAsync(string? configPath, SettingSchema schema)
     {
         var options = FollowerOptions.Load(configPath, schema);
-        var findings = (await PoolerCheck.RunAsync(options.PgBouncer, Clock, CancellationToken.None)).ToList();
+        var (errors, findings) = await PoolerValidation.RunAsync(options.PgBouncer, Clock, CancellationToken.None);
         await options.Dcs.ResolveHostsAsync(CancellationToken.None);
-        findings.AddRange(options.Local.Warnings.Select(warning => new PoolerFinding(warning, IsError: false)));
+        List<string> warnings = [.. findings.Select(FeatureCheck.Format), .. options.Local.Warnings];
         await using var dcs = options.Dcs.OpenForOperator(Clock);
         var reading = await dcs.ReadFreshAsync(Instant.Now(Clock) + FirstLeaderTimeout, CancellationToken.None);
         if (reading is not DcsReading.Available { Cluster: var cluster })
         {
-            findings.Add(new($"{dcs.Name} at {dcs.Address} cannot be read: {dcs.LastFailure}", IsError: true));
+            errors.Add($"{dcs.Name} at {dcs.Address} cannot be read: {dcs.LastFailure}");
         }
         else if (cluster.Members.IsEmpty)
         {
-            var message = $"the cluster {options.Local.Scope} has no members in {dcs.Name}. Check scope and namespace";
-            findings.Add(new(message, IsError: false));
+            warnings.Add($"the cluster {options.Local.Scope} has no members in {dcs.Name}. Check scope and namespace");
         }
 
-        foreach (var finding in findings)
+        foreach (var line in errors.Concat(warnings.Select(warning => $"warning: {warning}")))
         {
-            await Console.Error.WriteLineAsync(finding.ToString());
+            await Console.Error.WriteLineAsync(line);
         }
 
-        return findings.Exists(finding => finding.IsError) ? ExitCodes.ConfigurationError : 0;
+        return errors.Count > 0 ? ExitCodes.ConfigurationError : 0;
     }
 
     private static async Task WarnIfNoLeaderAsync(PoolerContext context, FollowerOptions options)

@@ -1,4 +1,6 @@
+using HaAgent.Checks;
 using HaAgent.Features;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
@@ -23,18 +25,25 @@ internal sealed class PgBouncerFeature : IAgentFeature
             return;
         }
 
-        var findings = await PoolerCheck.RunAsync(options, BoottimeTimeProvider.Instance, cancellationToken);
-        var messages = findings.ToLookup(finding => finding.IsError, finding => finding.Message);
-        check.Errors.AddRange(messages[true].Select(message => new ConfigurationException(message)));
-        check.Warnings.AddRange(messages[false]);
+        var (errors, findings) = await PoolerValidation.RunAsync(
+            options,
+            BoottimeTimeProvider.Instance,
+            cancellationToken
+        );
+        check.Errors.AddRange(errors.Select(message => new ConfigurationException(message)));
+        check.Findings.AddRange(findings);
     }
 
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {
         var logger = agent.Log.CreateLogger(PgBouncerLog.Category);
-        var poolers = new PgBouncerService(
-            new(agent.Dcs, agent.Status, agent.Clock, logger) { Progress = agent.Events.Routing }
-        );
+        var context = new PoolerContext(agent.Dcs, agent.Status, agent.Clock, logger)
+        {
+            Progress = agent.Events.Routing,
+        };
+        var poolers = new PgBouncerService(context);
+        var monitor = new PoolerMonitor(context, poolers, agent.Postgres);
+        services.AddSingleton(new NodeCheck("PgBouncer", Question.Writes, CheckSchedule.Continuous, monitor.RunAsync));
         services.AddSingleton(poolers);
         services.AddSingleton<IConnectionPoolers>(poolers);
         services.AddSingleton<FeatureMetrics>(WriteMetrics);

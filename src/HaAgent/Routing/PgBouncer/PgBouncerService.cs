@@ -1,6 +1,8 @@
 using HaAgent.Core.Node;
+using HaAgent.Features;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
@@ -43,9 +45,15 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
 
     public PoolerReading? Latest => _latest;
 
-    public bool CanPause => PausesPoolers(_options);
+    /// <summary>What the last probe of the local pooler has found; null if there is no problem.</summary>
+    public Finding? LocalProblem { get; private set; }
 
-    /// <summary>Applies the options at startup or after a reload, and logs their problems.</summary>
+    /// <summary>The options in use, with the current credentials; null if the service is off.</summary>
+    public PgBouncerOptions? Options => _options;
+
+    public bool CanPause => _options is { PausesPoolers: true };
+
+    /// <summary>Applies the options at startup or after a reload.</summary>
     /// <param name="options">Null turns the service off. A pause that is in progress is still finished.</param>
     public void Apply(PgBouncerOptions? options)
     {
@@ -60,13 +68,14 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
             }
         }
 
-        if (options is not null)
+        // An agent reports the problems as findings instead.
+        if (options is not null && _context.IsFollower)
         {
             var stopping = _stopping.Token;
             _ = _context.RunInBackground(() => LogFindingsAsync(options, stopping));
-            ObservePause();
         }
 
+        ObservePause();
         Wake();
     }
 
@@ -93,26 +102,9 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
 
     /// <inheritdoc cref="PoolerPauser.RehearseAsync"/>
     public async Task<PauseProblem[]> RehearsePauseAsync(NodeStatus status) =>
-        _options is { } options && PausesPoolers(options)
+        _options is { PausesPoolers: true } options
             ? await new PoolerPauser(_context, options, status, _resumer).RehearseAsync()
             : [];
-
-    /// <summary>Queries the poolers that <see cref="PauseAsync"/> would pause. Changes nothing.</summary>
-    public async Task<PoolerDiagnosis[]> DiagnoseAsync(NodeStatus status)
-    {
-        if (_options is not { } options || !PausesPoolers(options))
-        {
-            return [];
-        }
-
-        var leader = _context.FindTarget()?.Server;
-        var addresses = status.LastCluster is { } cluster
-            ? PoolerPauser.GetAddresses(options, cluster)
-            : options.Poolers ?? [options.Address!]; // The settings require a local pooler if they list no poolers.
-        return await Task.WhenAll(
-            addresses.Select(address => PoolerCheck.DiagnoseAsync(address, options, leader, _context.Clock))
-        );
-    }
 
     /// <summary>
     /// Finishes this agent's pause, and points the local pooler to the new leader before the process exits. Call this
@@ -138,9 +130,6 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
         _stopping.Dispose();
         _wake.Dispose();
     }
-
-    private static bool PausesPoolers(PgBouncerOptions? options) =>
-        options is { Poolers.IsEmpty: false } or { Poolers: null, DatabasesFile: not null };
 
     private async Task WaitAtMostAsync(Task task, TimeSpan timeout) =>
         await task.WaitAsync(timeout, _context.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -203,6 +192,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
                 await _context.RunInBackground(async () =>
                     Publish(current is null ? null : await current.UpdateAsync(stopping))
                 );
+                LocalProblem = current?.Problem;
                 await _wake.WaitAsync(repointer is null ? Timeout.InfiniteTimeSpan : ProbeInterval, stopping);
             }
         }
@@ -238,10 +228,11 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
 
     private async Task LogFindingsAsync(PgBouncerOptions options, CancellationToken cancellationToken)
     {
-        var findings = await PoolerCheck.RunAsync(options, _context.Clock, cancellationToken);
-        foreach (var finding in findings.Where(finding => !finding.IsFoundByProbe))
+        // The errors are left to the probe of the local pooler, which logs them too.
+        var (_, findings) = await PoolerValidation.RunAsync(options, _context.Clock, cancellationToken);
+        foreach (var warning in findings.Select(FeatureCheck.Format))
         {
-            PgBouncerLog.Problem(_context.Logger, finding.Message);
+            PgBouncerLog.Problem(_context.Logger, warning);
         }
     }
 }

@@ -1,190 +1,236 @@
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Postgres.PgBouncer;
 
 namespace HaAgent.Routing.PgBouncer;
 
-/// <summary>A result of <see cref="PoolerCheck"/>.</summary>
-/// <param name="IsError">Whether the finding fails <c>--validate-config</c>.</param>
-internal sealed record PoolerFinding(string Message, bool IsError)
-{
-    /// <summary>Whether the periodic probe of the local pooler reports the same problem.</summary>
-    public bool IsFoundByProbe { get; init; }
+/// <summary>The result of a <see cref="PoolerCheck"/>.</summary>
+/// <param name="Databases">The databases that point to the leader.</param>
+internal sealed record PoolerReport(IReadOnlyList<Finding> Findings, IReadOnlyList<PooledDatabase> Databases);
 
-    public override string ToString() => IsError ? Message : $"warning: {Message}";
-}
-
-/// <summary>Compares the settings with the database file and with the running poolers. Changes nothing.</summary>
-internal static class PoolerCheck
+/// <summary>Creates the findings about one pooler. Changes nothing.</summary>
+internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions options)
 {
     public const string SessionRemedy =
         "it has pool_mode = session; use transaction pooling, or set haagent.pgbouncer.on_pause_timeout to terminate";
 
     private const double MaxLoginRetrySeconds = 2;
+    private const int LongWaitSeconds = 5;
+    private const int CriticalWaitSeconds = 30;
 
-    public static async Task<IReadOnlyList<PoolerFinding>> RunAsync(
-        PgBouncerOptions options,
-        TimeProvider clock,
+    private string Name => $"PgBouncer at {address}";
+
+    /// <param name="leader">The leader's server. If it is null, only the login and the settings are checked.</param>
+    public async Task<PoolerReport> RunAsync(
+        PgBouncerConsole console,
+        PoolerAddress? leader,
         CancellationToken cancellationToken
     )
     {
-        PoolerAddress?[] addresses = [options.Address, .. options.Poolers ?? []];
-        var findings = await Task.WhenAll(
-            addresses
-                .OfType<PoolerAddress>()
-                .Distinct()
-                .Select(address => CheckPoolerAsync(address, options, clock, cancellationToken))
-        );
-        return [.. CheckFile(options), .. findings.SelectMany(list => list)];
-    }
-
-    /// <summary>Queries one pooler for <c>haagentctl doctor</c>.</summary>
-    /// <param name="leader">The leader's server; null if no leader is known to accept writes.</param>
-    public static async Task<PoolerDiagnosis> DiagnoseAsync(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        PoolerAddress? leader,
-        TimeProvider clock
-    )
-    {
-        var diagnosis = new PoolerDiagnosis(address.ToString(), Error: null, leader?.ToString(), [], []);
         try
         {
-            var (databases, findings) = await InspectAsync(address, options, clock, CancellationToken.None);
-            return diagnosis with
+            var all = await console.PollDatabasesAsync(cancellationToken);
+            var databases = all.Where(database => options.Selects(database.Name)).ToList();
+            var settings = await console.GetSettingsAsync(cancellationToken);
+            List<Finding> findings = options.OnlyMonitors(address) ? [] : [.. CheckSettings(settings, databases)];
+            if (leader is null)
             {
-                Databases =
-                [
-                    .. from database in databases
-                    where options.Selects(database.Name)
-                    select new PoolerDatabase(database.Name, database.Server.ToString(), database.IsPaused),
-                ],
-                SettingProblems = [.. findings.Select(finding => finding.Message)],
-            };
+                return new(findings, []);
+            }
+
+            var pools = await console.GetPoolsAsync(cancellationToken);
+            findings.Add(
+                CheckTarget(databases, leader)
+                    ?? CheckPause(
+                        databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))
+                    )
+                    ?? CheckWaits(pools, databases)
+                    ?? FindingCatalog.PoolerDown.Ok("PgBouncer accepts clients")
+            );
+            findings.AddRange(CheckClientLimit(pools, settings));
+            return new(findings, [.. all.Where(database => PointsTo(database, leader))]);
         }
         catch (PgBouncerException e)
         {
-            return diagnosis with { Error = e.Message };
+            return new([ReportFailure(e)], []);
         }
     }
 
-    /// <summary>Warns of a database in which one connected client would abort a switchover; otherwise null.</summary>
-    public static string? DescribeSessionPooling(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        IReadOnlyDictionary<string, string> settings,
-        IEnumerable<PooledDatabase> databases
-    )
+    public Finding ReportFailure(PgBouncerException error) =>
+        error.IsUnreachable
+            ? FindingCatalog.PoolerDown.Warning(
+                $"{Name} does not respond",
+                error.Reason,
+                "Start or restart PgBouncer on that host, and check the firewall.",
+                AdviceCommands.ShowPoolerStatus()
+            )
+            : ReportLogin(error.Reason);
+
+    /// <summary>Only a warning, because the pooler may still point to the present leader.</summary>
+    public Finding ReportNotRepointed(string problem) =>
+        FindingCatalog.PoolerNotRepointed.Warning(
+            $"the agent cannot point {Name} to the leader",
+            problem,
+            "The agent must be able to replace haagent.pgbouncer.databases_file, and pgbouncer.ini must include it.",
+            Run("SHOW DATABASES")
+        );
+
+    /// <summary>Reports a database in which one connected client would abort a switchover; otherwise null.</summary>
+    public Finding? CheckPoolMode(IReadOnlyDictionary<string, string> settings, IEnumerable<PooledDatabase> databases)
     {
         var affected =
             from database in databases
             let mode = database.PoolMode.Length > 0 ? database.PoolMode : settings.GetValueOrDefault("pool_mode")
             where mode == "session" && options.Selects(database.Name) && !options.TerminatesOnTimeout
-            select database.Name;
-        return affected.FirstOrDefault() is { } name
-            ? $"PgBouncer at {address} cannot pause the database {name} while it has a client: {SessionRemedy}"
-            : null;
+            select FindingCatalog.PoolerSessionMode.Warning(
+                $"{Name} cannot pause the database {database.Name} while it has a client",
+                "pool_mode = session",
+                "Use transaction pooling, or set haagent.pgbouncer.on_pause_timeout to terminate.",
+                Run("SHOW POOLS")
+            );
+        return affected.FirstOrDefault();
     }
 
-    private static PoolerFinding[] CheckFile(PgBouncerOptions options)
-    {
-        try
-        {
-            if (options.DatabasesFile is { } path)
-            {
-                new PgBouncerDatabasesFile(path, options.Databases).Check();
-            }
-
-            return [];
-        }
-        catch (PgBouncerException e)
-        {
-            return [new PoolerFinding(e.Message, IsError: true)];
-        }
-    }
-
-    private static async Task<PoolerFinding[]> CheckPoolerAsync(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
-    {
-        var isLocal = address == options.Address;
-        var isOnlyMonitored = isLocal && options.DatabasesFile is null && options.Poolers?.Contains(address) != true;
-        try
-        {
-            var (_, findings) = await InspectAsync(address, options, clock, cancellationToken);
-            return isOnlyMonitored ? [] : findings;
-        }
-        catch (PgBouncerException e)
-        {
-            // Another host may be down for maintenance, which is no fault of this configuration.
-            var setting = $"{PgBouncerOptions.Section}.{(isLocal ? "address" : "poolers")}";
-            return [new($"{setting}: {e.Message}", IsError: isLocal || !e.IsUnreachable) { IsFoundByProbe = isLocal }];
-        }
-    }
-
-    /// <summary>Logs in to a pooler, and returns its databases and the problems of its settings.</summary>
-    /// <exception cref="PgBouncerException">The pooler does not respond, or rejects the login.</exception>
-    private static async Task<(IReadOnlyList<PooledDatabase> Databases, PoolerFinding[] Findings)> InspectAsync(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
-    {
-        await using var console = new PgBouncerConsole(address, options.User, clock);
-        var settings = await console.GetSettingsAsync(cancellationToken);
-        var databases = await console.GetDatabasesAsync(cancellationToken);
-        List<PoolerFinding> findings =
-        [
-            .. CheckSettings(address, options, settings),
-            .. CheckDatabases(address, options, databases),
-        ];
-        if (DescribeSessionPooling(address, options, settings, databases) is { } problem)
-        {
-            findings.Add(new(problem, IsError: false));
-        }
-
-        return (databases, [.. findings]);
-    }
-
-    private static IEnumerable<PoolerFinding> CheckSettings(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        IReadOnlyDictionary<string, string> settings
+    private IEnumerable<Finding> CheckSettings(
+        IReadOnlyDictionary<string, string> settings,
+        List<PooledDatabase> databases
     )
     {
         var user = options.User.Username;
         var admins = settings.GetValueOrDefault("admin_users", "").Split(',', StringSplitOptions.TrimEntries);
         if (user != PgBouncerOptions.BuiltInUser && !admins.Contains(user))
         {
-            yield return new PoolerFinding(
-                $"{PgBouncerOptions.Section}.authentication.username = '{user}': PgBouncer at {address} lets this user only read. Add the user to admin_users in pgbouncer.ini",
-                IsError: true
-            );
+            yield return ReportLogin($"the user {user} is not in admin_users");
         }
 
         var retry = settings.GetValueOrDefault("server_login_retry");
         if (ValueParsers.ParseReal(retry) > MaxLoginRetrySeconds)
         {
-            yield return new PoolerFinding(
-                $"PgBouncer at {address} has server_login_retry = {retry}, so it can reject clients for that many seconds after a failover. Set it to 1 in pgbouncer.ini",
-                IsError: false
+            yield return FindingCatalog.PoolerLoginRetry.Warning(
+                $"{Name} can keep rejecting clients after a failover",
+                $"server_login_retry = {retry}",
+                "Set server_login_retry to 1, also in pgbouncer.ini.",
+                Run("SET server_login_retry = 1")
+            );
+        }
+
+        if (databases.Find(database => database.MinPoolSize > 0) is { } filled)
+        {
+            yield return FindingCatalog.PoolerMinPoolSize.Warning(
+                $"{Name} can reject clients after a switchover",
+                $"min_pool_size = {filled.MinPoolSize} for the database {filled.Name}",
+                "Set min_pool_size to 0 for the databases that follow the leader, and reload PgBouncer.",
+                Run("RELOAD")
+            );
+        }
+
+        if (CheckPoolMode(settings, databases) is { } sessionMode)
+        {
+            yield return sessionMode;
+        }
+    }
+
+    private Finding? CheckTarget(List<PooledDatabase> databases, PoolerAddress leader)
+    {
+        // Unless the settings name it, an entry may lead to a replica or to the pooler's own host on purpose.
+        var isAnyFollowing = databases.Exists(database => database.Server == leader);
+        var stray =
+            from database in databases
+            where !options.OnlyMonitors(address) && !PointsTo(database, leader)
+            let mayBeIntended = isAnyFollowing || (database.Server.IsLoopback && !leader.IsLoopback)
+            where !mayBeIntended || options.Databases?.Contains(database.Name) == true
+            select FindingCatalog.PoolerNotFollowing.Critical(
+                $"{Name} does not point to the leader",
+                $"the database {database.Name} points to {database.Server}, and the leader is at {leader}",
+                "Check that haagent-pgbouncer.service or the agent runs on the pooler's host.",
+                AdviceCommands.ShowPoolerStatus()
+            );
+        return stray.FirstOrDefault();
+    }
+
+    private Finding? CheckPause(IEnumerable<PooledDatabase> databases)
+    {
+        if (databases.FirstOrDefault(database => database.IsPaused || database.IsDisabled) is not { } closed)
+        {
+            return null;
+        }
+
+        var (state, command) = closed.IsPaused ? ("paused", "RESUME") : ("disabled", "ENABLE");
+        return FindingCatalog.PoolerPaused.Critical(
+            $"the database {closed.Name} is {state} in {Name}",
+            evidence: null,
+            $"No handover is in progress. Run {command} unless an operator is working on the pooler.",
+            Run($"{command} \"{closed.Name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"")
+        );
+    }
+
+    private Finding? CheckWaits(IEnumerable<PoolUsage> pools, List<PooledDatabase> databases)
+    {
+        var findings =
+            from pool in pools
+            join database in databases on pool.Database equals database.Name
+            where !database.IsPaused && pool.WaitingClients > 0
+            where pool is { MaxWaitSeconds: >= LongWaitSeconds } or { Servers: 0, IsConnecting: false }
+            orderby pool.MaxWaitSeconds descending
+            select ReportWait(pool, database.Server);
+        return findings.FirstOrDefault();
+    }
+
+    private Finding ReportWait(PoolUsage pool, PoolerAddress server)
+    {
+        var waits = $"{pool.WaitingClients} clients of {pool.Database} have waited up to {pool.MaxWaitSeconds} s";
+        return pool.Servers == 0
+            ? FindingCatalog.PoolerNoServer.Critical(
+                $"{Name} cannot log in to PostgreSQL at {server}, or is paused as a whole",
+                waits,
+                "Check the firewall, pg_hba.conf and the password in auth_file. After a PAUSE, run RESUME.",
+                AdviceCommands.ShowPoolerStatus()
+            )
+            : FindingCatalog.PoolerClientsWaiting.Create(
+                pool.MaxWaitSeconds >= CriticalWaitSeconds ? Severity.Critical : Severity.Warning,
+                $"a pool of {Name} is exhausted",
+                $"all {pool.Servers} server connections are in use; {waits}",
+                "End the sessions that hold the server connections, or raise pool_size.",
+                Run("SHOW SERVERS")
+            );
+    }
+
+    private IEnumerable<Finding> CheckClientLimit(
+        IEnumerable<PoolUsage> pools,
+        IReadOnlyDictionary<string, string> settings
+    )
+    {
+        var clients = pools.Sum(pool => pool.Clients);
+        var limit = ValueParsers.ParseInteger(settings.GetValueOrDefault("max_client_conn"));
+        if (clients >= limit)
+        {
+            yield return FindingCatalog.PoolerFull.Critical(
+                $"{Name} has reached max_client_conn, and rejects new clients",
+                $"{clients} of {limit}",
+                "Close unused connections, or raise max_client_conn, also in pgbouncer.ini.",
+                Run($"SET max_client_conn = {2 * clients}")
             );
         }
     }
 
-    private static IEnumerable<PoolerFinding> CheckDatabases(
-        PoolerAddress address,
-        PgBouncerOptions options,
-        IReadOnlyList<PooledDatabase> databases
-    ) =>
-        from database in databases
-        where database.MinPoolSize > 0 && options.Selects(database.Name)
-        select new PoolerFinding(
-            $"PgBouncer at {address} has min_pool_size = {database.MinPoolSize} for the database {database.Name}. If that database follows the leader, its clients can be rejected after a switchover. Set it to 0",
-            IsError: false
-        );
+    private Finding ReportLogin(string? reason) =>
+        FindingCatalog.PoolerLogin.Warning(
+            $"{Name} rejects the agent's login or commands",
+            evidence: null,
+            "Check haagent.pgbouncer.authentication, and admin_users and auth_file in pgbouncer.ini.",
+            Run("SHOW VERSION")
+        ) with
+        {
+            Detail = reason,
+        };
+
+    private bool PointsTo(PooledDatabase database, PoolerAddress leader)
+    {
+        var isOnHostOfLeader = address == options.Address || address.Host == leader.Host;
+        var isViaLoopback = isOnHostOfLeader && database.Server.IsLoopback && !leader.IsLoopback;
+        return database.Server.Port == leader.Port && (database.Server.Host == leader.Host || isViaLoopback);
+    }
+
+    private string Run(string command) =>
+        AdviceCommands.RunInPooler(address.Host, address.Port, $"{options.User.Username}", command);
 }

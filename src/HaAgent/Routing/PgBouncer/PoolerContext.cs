@@ -49,6 +49,15 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
             : null;
     }
 
+    /// <summary>Returns the address by which the leader knows the local pooler, so that their findings match.</summary>
+    public PoolerAddress GetListedAddress(PoolerAddress local, PgBouncerOptions options)
+    {
+        var self = Statuses.Latest is { } status ? ToTarget(status.LastCluster?.FindMember(status.Name)) : null;
+        var onOwnHost = local with { Host = self?.Server.Host ?? local.Host };
+        var isListed = options.Poolers?.Contains(onOwnHost) ?? options.PausesPoolers;
+        return isListed ? onOwnHost : local;
+    }
+
     public PgBouncerConsole CreateConsole(PoolerAddress address, PgBouncerOptions options) =>
         new(address, options.User, Clock);
 

@@ -176,8 +176,8 @@ internal sealed class PoolerPauser(
         if (uses.FirstOrDefault() is not { } longUse)
         {
             var settings = await survey.Console.GetSettingsAsync(CancellationToken.None);
-            var risk = PoolerCheck.DescribeSessionPooling(survey.Console.Address, options, settings, survey.Databases);
-            return risk is null ? null : new(risk, Aborts: false);
+            var risk = new PoolerCheck(survey.Console.Address, options).CheckPoolMode(settings, survey.Databases);
+            return risk is null ? null : new($"{risk.Cause}: {PoolerCheck.SessionRemedy}", Aborts: false);
         }
 
         var text = FormattableString.Invariant(

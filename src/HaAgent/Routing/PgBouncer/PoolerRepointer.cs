@@ -1,5 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
@@ -10,17 +11,10 @@ namespace HaAgent.Routing.PgBouncer;
 internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions options, PoolerAddress address)
     : IAsyncDisposable
 {
-    /// <summary>
-    /// The connection is kept, because PgBouncer logs each login. It is not kept forever, because a PgBouncer that is
-    /// shutting down may wait for all of its clients.
-    /// </summary>
-    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(30);
-
     /// <summary>How often a reload is repeated while it has no effect.</summary>
     private static readonly TimeSpan ReloadRetryInterval = TimeSpan.FromSeconds(10);
 
     private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
-    private Instant _reconnectAt;
     private Instant _mayReloadAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
@@ -31,6 +25,9 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     /// <summary>The last leader that accepted writes. The pooler keeps its address while there is none.</summary>
     public PoolerTarget? Target { get; set; }
+
+    /// <summary>What the last update has found; null if it has succeeded.</summary>
+    public Finding? Problem { get; private set; }
 
     /// <summary>
     /// Corrects the database file and reloads the pooler if necessary, and returns the pooler's state.
@@ -45,33 +42,30 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         {
             // Write the file first, so that a pooler that is down starts with the right address.
             var (entries, problem) = UpdateFile();
-            var databases = await ProbeAsync(cancellationToken);
+            var databases = await _console.PollDatabasesAsync(cancellationToken);
             if (problem is null && !isMonitoredOnly && Target is { } target)
             {
                 problem = await ApplyAsync(target, entries, databases, cancellationToken);
             }
 
             Report(problem);
+            Problem = problem is null ? null : CreateCheck().ReportNotRepointed(problem);
             return new PoolerReading(
                 IsUp: true,
-                FollowsLeader: isMonitoredOnly || (problem is null && Target is not null),
-                problem is null ? null : "PgBouncer cannot be pointed to the leader; see the member's log"
+                FollowsLeader: isMonitoredOnly || (problem is null && Target is not null)
             );
         }
         catch (PgBouncerException e)
         {
             Report(e.Message);
-            return e.IsUnreachable
-                ? new(IsUp: false, FollowsLeader: false, "PgBouncer does not respond; see the member's log")
-                : new(
-                    IsUp: true,
-                    isMonitoredOnly,
-                    "PgBouncer rejects the agent's login or commands; see the member's log"
-                );
+            Problem = CreateCheck().ReportFailure(e);
+            return new PoolerReading(IsUp: !e.IsUnreachable, FollowsLeader: isMonitoredOnly && !e.IsUnreachable);
         }
     }
 
     public ValueTask DisposeAsync() => _console.DisposeAsync();
+
+    private PoolerCheck CreateCheck() => new(context.GetListedAddress(address, options), options);
 
     private (IReadOnlyList<string> Entries, string? Problem) UpdateFile()
     {
@@ -90,27 +84,6 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         {
             return ([], e.Message);
         }
-    }
-
-    private async Task<IReadOnlyList<PooledDatabase>> ProbeAsync(CancellationToken cancellationToken)
-    {
-        if (context.Now < _reconnectAt)
-        {
-            try
-            {
-                return await _console.GetDatabasesAsync(cancellationToken);
-            }
-            catch (PgBouncerException)
-            {
-                // The pooler may have been restarted, so only a new connection shows whether it is down.
-            }
-        }
-
-        await _console.DisposeAsync();
-        _reconnectAt = Instant.Zero;
-        var databases = await _console.GetDatabasesAsync(cancellationToken);
-        _reconnectAt = context.Now + ConnectionLifetime;
-        return databases;
     }
 
     /// <summary>Reloads the pooler if it does not use the file's content.</summary>

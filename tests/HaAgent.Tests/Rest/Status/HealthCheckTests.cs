@@ -462,7 +462,7 @@ public class HealthCheckTests
     [InlineData("/replica", false, false, 200)]
     public async Task ChecksThePoolerOnRequest(string target, bool? isUp, bool followsLeader, int expected)
     {
-        var pooler = isUp is { } up ? new PoolerReading(up, followsLeader, Problem: null) : null;
+        var pooler = isUp is { } up ? new PoolerReading(up, followsLeader) : null;
         var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with { Pooler = pooler };
         await using var api = await TestApiServer.StartAsync(node);
         Assert.Equal(expected, (await api.SendAsync("OPTIONS", target)).Code);
@@ -475,7 +475,7 @@ public class HealthCheckTests
     {
         var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with
         {
-            Pooler = new(IsUp: true, FollowsLeader: true, Problem: null),
+            Pooler = new(IsUp: true, FollowsLeader: true),
             Cluster = null,
             LastCluster = null,
             IsFailsafeActive = isFailsafeActive,

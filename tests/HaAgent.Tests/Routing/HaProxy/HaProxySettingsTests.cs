@@ -44,7 +44,7 @@ public sealed class HaProxySettingsTests : IDisposable
 
         Assert.Empty(result.Problems);
         Assert.Single(result.Warnings, line =>
-            line.StartsWith("warning: haagent.haproxy.sockets = '[::1]:1'", StringComparison.Ordinal)
+            line.StartsWith("warning: haproxy_unreachable: HAProxy at [::1]:1", StringComparison.Ordinal)
         );
     }
 

@@ -41,10 +41,7 @@ public sealed class RouteRulesTests
     [InlineData(false, false, "Down")]
     public void PoolerStateIgnoresTheLocalServer(bool isUp, bool followsLeader, string expected)
     {
-        var status = Build("stopping within the grace period") with
-        {
-            Pooler = new(isUp, followsLeader, Problem: null),
-        };
+        var status = Build("stopping within the grace period") with { Pooler = new(isUp, followsLeader) };
         Assert.Equal(expected, RouteRules.GetOwnState(status, HaProxyCheck.Parse("/pgbouncer")!, Now).ToString());
     }
 
