@@ -44,10 +44,10 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
                     ?? CheckPause(
                         databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))
                     )
+                    ?? CheckClientLimit(pools, settings)
                     ?? CheckWaits(pools, databases)
                     ?? FindingCatalog.PoolerDown.Ok("PgBouncer accepts clients")
             );
-            findings.AddRange(CheckClientLimit(pools, settings));
             return new(findings, [.. all.Where(database => PointsTo(database, leader))]);
         }
         catch (PgBouncerException e)
@@ -195,22 +195,18 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
             );
     }
 
-    private IEnumerable<Finding> CheckClientLimit(
-        IEnumerable<PoolUsage> pools,
-        IReadOnlyDictionary<string, string> settings
-    )
+    private Finding? CheckClientLimit(IEnumerable<PoolUsage> pools, IReadOnlyDictionary<string, string> settings)
     {
         var clients = pools.Sum(pool => pool.Clients);
         var limit = ValueParsers.ParseInteger(settings.GetValueOrDefault("max_client_conn"));
-        if (clients >= limit)
-        {
-            yield return FindingCatalog.PoolerFull.Critical(
+        return clients >= limit
+            ? FindingCatalog.PoolerFull.Critical(
                 $"{Name} has reached max_client_conn, and rejects new clients",
                 $"{clients} of {limit}",
                 "Close unused connections, or raise max_client_conn, also in pgbouncer.ini.",
                 Run($"SET max_client_conn = {2 * clients}")
-            );
-        }
+            )
+            : null;
     }
 
     private Finding ReportLogin(string? reason) =>

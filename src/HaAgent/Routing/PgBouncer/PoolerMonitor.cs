@@ -55,7 +55,7 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
             .Where(finding => finding.Kind != FindingCatalog.PoolerPaused || !IsHandingOver())
             .DistinctBy(finding => finding.Cause);
 
-        static bool IsDown(Finding finding) => finding.Kind == FindingCatalog.PoolerDown;
+        static bool IsDown(Finding finding) => finding.IsFault && finding.Kind == FindingCatalog.PoolerDown;
     }
 
     /// <summary>The key outlasts its limit while one of its poolers is unreachable.</summary>
