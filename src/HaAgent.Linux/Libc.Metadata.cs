@@ -30,6 +30,9 @@ public static unsafe partial class Libc
     public const uint STATX_BASIC_STATS = 0x7ff;
     public const uint STATX_BTIME = 0x800;
 
+    // A mount flag of statvfs(3).
+    public const int ST_RDONLY = 1;
+
     // The maximum size of a path in bytes, including the terminating NUL; see realpath(3).
     public const int PATH_MAX = 4096;
 
@@ -58,6 +61,10 @@ public static unsafe partial class Libc
     /// </summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial byte* realpath(string path, byte* resolved);
+
+    /// <summary>Reads the status of the file system that holds a file. See statvfs(3).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int statvfs(string path, out StatVfsBuffer status);
 
     /// <summary>Changes the owner and the group of a file. See chown(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

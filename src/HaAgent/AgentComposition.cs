@@ -191,7 +191,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Clock = Clock,
             Log = _log,
         };
-        services.AddSingleton(context).AddSingleton(_requestQueue).AddSingleton(_guard).AddSingleton<IPeers>(_peers);
+        services.AddSingleton(context).AddSingleton(_requestQueue).AddSingleton(_guard).AddSingleton(_peers);
         services.AddSingleton<IRestEndpoints>(new EventEndpoints(_events));
         services.AddSingleton(CreateRestService);
         services.AddSingleton(provider => new CheckRunner(
@@ -505,11 +505,6 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             var text = $"{WireFormat.RoleText(status.Role)}, {WireFormat.StateText(status.State)}: {status.ReasonText}";
             Status.ReportProgress(text, status.Settings.LoopWait);
             HostAddresses.Prefetch(status.LastCluster?.Members ?? []);
-            if (status.Cluster is { } cluster)
-            {
-                _peers.CheckPeersIfDue(cluster, _identity.Name);
-            }
-
             _inPlaceRestart.OnCycleCompleted(status, _scripts.HasUnfinishedCallbacks);
         }
     }

@@ -42,6 +42,17 @@ public sealed record RestApiOptions
     /// </summary>
     public ImmutableArray<string> Allowlist { get; init; } = [];
     public bool AllowlistIncludeMembers { get; init; }
+
+    /// <summary>Whether state-changing requests require a password or a client certificate.</summary>
+    public bool RequiresCredentials =>
+        Authentication is not null || Tls is { VerifyClient: not ClientVerification.None };
+
+    /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
+    public bool IsProtected => RequiresCredentials || RestrictsAddresses;
+
+    private bool RestrictsAddresses =>
+        (AllowlistIncludeMembers || !Allowlist.IsEmpty)
+        && !Allowlist.Any(entry => AllowlistEntry.ParseNetwork(entry)?.PrefixLength == 0);
     public CommandPolicy Commands { get; init; } = new();
     public ImmutableArray<KeyValuePair<string, string>> HttpExtraHeaders { get; init; } = [];
 

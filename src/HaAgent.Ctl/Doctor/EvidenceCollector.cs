@@ -3,6 +3,7 @@ using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Dcs.Doctor;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
@@ -54,6 +55,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             members,
             [
                 .. findings,
+                .. survey is null || members.All(member => member.Diagnosis is null) ? await CheckDcsAsync() : [],
                 .. MemberComparison.CompareClocks(members),
                 .. MemberComparison.CompareParameters(members, Commands),
             ]
@@ -80,6 +82,9 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             return new(Status: null, $"the REST API credentials are unusable ({e.Message})");
         }
     }
+
+    private async Task<IEnumerable<Finding>> CheckDcsAsync() =>
+        new DcsFindings(context.Dcs.Name, await context.Dcs.SurveyAsync()).Find(context.Clock.GetUtcNow());
 
     private async Task<(ClusterState? Cluster, string? Error)> TryReadAsync()
     {

@@ -42,7 +42,7 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
     ) => _keys.WriteAsync(DcsKeys.GetName(record), value, expected, new(deadline, cancellationToken));
 
     public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) =>
-        new ConsulSurveyor(_connection.Client, _connection.Clock, cancellationToken).RunAsync();
+        new ConsulSurveyor(_connection, cancellationToken).RunAsync();
 
     public async Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken)
     {

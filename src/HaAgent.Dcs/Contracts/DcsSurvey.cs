@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Dcs.Contracts;
 
-/// <summary>The state of the DCS as one client sees it, for <c>haagentctl doctor</c>.</summary>
+/// <summary>The state of the DCS as one client sees it.</summary>
 /// <param name="Servers">The voting servers; empty if they could not be listed.</param>
 public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsServerState> Servers)
 {
@@ -11,6 +11,15 @@ public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsS
 
     /// <summary>The active alarms, such as etcd's <c>NOSPACE</c>. The DCS refuses writes while it has one.</summary>
     public ImmutableArray<string> Alarms { get; init; } = [];
+
+    /// <summary>The used fraction of the storage quota on the fullest server; 0 if no server reports a quota.</summary>
+    public double QuotaUsage { get; init; }
+
+    /// <summary>Whether the servers are known to accept writes from other hosts without credentials.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>Whether requests cross the network without TLS.</summary>
+    public bool IsUnencrypted { get; init; }
 
     /// <summary>The expiry of the TLS certificate of each address that has presented one.</summary>
     public ImmutableArray<(string Address, DateTimeOffset Expiry)> Certificates { get; init; } = [];

@@ -15,7 +15,7 @@ public interface IOperatorDcs : IDcsRecords
     /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
     string LastFailure { get; }
 
-    /// <summary>Determines the state of each server. Changes nothing, and returns within about ten seconds.</summary>
+    /// <summary>Determines the state of each server. Changes nothing, and returns within about six seconds.</summary>
     Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken);
 
     /// <summary>Deletes all keys of the cluster, and none of a cluster whose name begins with the same text.</summary>

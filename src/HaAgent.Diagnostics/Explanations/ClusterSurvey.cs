@@ -58,10 +58,13 @@ public sealed record ClusterSurvey(
                 : report;
     }
 
-    /// <summary>Returns whether the leader reports the standby as stalled, and the standby is still behind.</summary>
+    /// <summary>Returns whether the standby reports a stall, or the leader does and it is still behind.</summary>
     public bool HasStalled(NodeName standby) =>
-        GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys.Contains(standby.Value) == true
-        && GetPosition(standby) < LeaderPosition;
+        GetReport(standby).Findings?.Any(finding => finding.Kind == FindingCatalog.NotStreaming) == true
+        || (
+            GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys.Contains(standby.Value) == true
+            && GetPosition(standby) < LeaderPosition
+        );
 
     /// <summary>The names of the leader and of all members with a key, the leader first.</summary>
     internal IEnumerable<NodeName> Names =>

@@ -25,41 +25,7 @@ public sealed record DiagnosisReply(
 /// <param name="RoleParameters">The parameters that the configuration sets differently for each role.</param>
 public sealed record ComparedParameters(ParameterSetting[] Values, string[] RoleParameters);
 
-/// <summary>A measured value, or the reason why there is none.</summary>
-public sealed record Measurement<T>(T? Value, string? Error)
-    where T : class;
-
-/// <summary>The outcome of a login to another member's PostgreSQL server.</summary>
-/// <param name="Error">The error message; null if the login worked.</param>
-public sealed record LoginResult(string User, LoginOutcome Outcome, string? Error);
-
-public enum LoginOutcome
-{
-    Accepted,
-
-    /// <summary>The server refused the user.</summary>
-    Refused,
-
-    /// <summary>The server accepted the rewind user, but the user may not execute a function of pg_rewind.</summary>
-    MissingPrivilege,
-
-    /// <summary>No connection could be established, or the server accepts no connections at present.</summary>
-    Unreachable,
-
-    /// <summary>The attempt does not show whether PostgreSQL's own tools could log in when they need to.</summary>
-    Inconclusive,
-}
-
 public sealed record ParameterSetting(string Name, string Value);
-
-/// <summary>The space on the file system of a directory.</summary>
-/// <param name="TotalBytes">The used and the available space, without the space that is reserved for root.</param>
-public sealed record DiskUsage(string Path, bool HoldsWal, long FreeBytes, long TotalBytes);
-
-/// <summary>A certificate file that a setting names.</summary>
-/// <param name="Expiry">Null if the file is unreadable.</param>
-/// <param name="Problem">Why the certificate in use, whose expiry is given, is not the one in the file.</param>
-public sealed record CertificateFile(string Setting, string Path, DateTimeOffset? Expiry, string? Problem = null);
 
 /// <summary>One item of the response to <c>POST /support-files</c>.</summary>
 /// <param name="Content">The text with its secrets removed; null if the file could not be read.</param>

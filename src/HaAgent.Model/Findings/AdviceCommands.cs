@@ -38,6 +38,21 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowIpAddresses() => "ip address show";
 
+    public static string ShowDisk(string path) => $"df -h --output {ShellArguments.Quote(path)}";
+
+    public static string ShowCertificate(string path) => $"openssl x509 -noout -dates -in {ShellArguments.Quote(path)}";
+
+    public static string ShowNameServers() => "cat /etc/resolv.conf";
+
+    public static string ShowWatchdogDevice(string path) => $"ls -l {ShellArguments.Quote(path)}";
+
+    public static string ShowDcsServers(string product) =>
+        product == "Consul" ? "consul members" : "etcdctl endpoint status --cluster -w table";
+
+    public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
+
+    public static string ProbeApi(string url) => $"curl -v -m 5 --url {ShellArguments.Quote(url)}";
+
     public static string ShowDoctorHelp() => "haagentctl doctor --help";
 
     public string Doctor() => Ctl("doctor");

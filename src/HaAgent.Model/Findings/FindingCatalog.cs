@@ -26,6 +26,8 @@ public static class FindingCatalog
         "member_unreachable",
         Writes,
         None,
+        "upstream_unreachable",
+        "peer_unreachable",
         "no_failover_candidate"
     );
     public static readonly FindingKind MemberMissing = Add(
@@ -74,6 +76,26 @@ public static class FindingCatalog
         "not_candidate"
     );
     public static readonly FindingKind DcsRecordUnreadable = Add("dcs_record_unreadable", Failover);
+    public static readonly FindingKind DcsNoQuorum = Add("dcs_no_quorum", Failover, None, "dcs_unreachable");
+    public static readonly FindingKind DcsConnection = Add("dcs_connection", Failover, None, "dcs_unreachable");
+    public static readonly FindingKind DcsDenied = Add("dcs_denied", Failover, None, "dcs_unreachable");
+    public static readonly FindingKind DcsAlarm = Add(
+        "dcs_alarm",
+        Failover,
+        Shared,
+        "dcs_unreachable",
+        "dcs_quota",
+        "member_missing",
+        "no_primary"
+    );
+    public static readonly FindingKind DcsQuota = Add("dcs_quota", Failover, Shared);
+    public static readonly FindingKind DcsServerDown = Add("dcs_server_down", Failover, Shared);
+    public static readonly FindingKind DcsLatency = Add("dcs_latency", Failover, Risk, "dcs_unreachable");
+    public static readonly FindingKind DcsRetryTimeout = Add("dcs_retry_timeout", Writes, Setup | Shared);
+    public static readonly FindingKind DcsNoRedundancy = Add("dcs_no_redundancy", Failover, Setup | Shared);
+    public static readonly FindingKind DcsVersion = Add("dcs_version", Failover, Setup | Shared | Risk);
+    public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared | Decisive);
+    public static readonly FindingKind DcsNoTls = Add("dcs_no_tls", Security, Setup | Shared);
 
     // PostgreSQL's settings, sessions, slots and archive.
     public static readonly FindingKind ReadOnly = Add("read_only", Writes);
@@ -157,6 +179,29 @@ public static class FindingCatalog
     public static readonly FindingKind DurabilityOff = Add("durability_off", Restore, Setup);
 
     // The connections between the members.
+    public static readonly FindingKind UpstreamUnreachable = Add(
+        "upstream_unreachable",
+        Failover,
+        None,
+        "not_streaming",
+        "replication_failed",
+        "replication_lag",
+        "peer_unreachable"
+    );
+    public static readonly FindingKind ReplicationLogin = Add(
+        "replication_login",
+        Failover,
+        None,
+        "not_streaming",
+        "replication_failed",
+        "failover_login"
+    );
+    public static readonly FindingKind PeerUnreachable = Add("peer_unreachable", Failover);
+    public static readonly FindingKind FailoverLogin = Add("failover_login", Failover);
+    public static readonly FindingKind RewindLogin = Add("rewind_login", Failover);
+    public static readonly FindingKind RewindUnusable = Add("rewind_unusable", Failover, Setup);
+    public static readonly FindingKind PeerNoTls = Add("peer_no_tls", Failover);
+    public static readonly FindingKind DnsLookup = Add("dns_lookup", Failover);
 
     // The paths of the applications.
     public static readonly FindingKind PoolerDown = Add(
@@ -237,6 +282,48 @@ public static class FindingCatalog
     public static readonly FindingKind ClientAddressReplica = Add("client_address_replica", Writes);
 
     // The hosts, and the protection of the cluster.
+    public static readonly FindingKind DiskReadOnly = Add(
+        "disk_read_only",
+        Writes,
+        None,
+        "write_fault",
+        "start_failed",
+        "server_down",
+        "not_streaming",
+        "event_journal"
+    );
+    public static readonly FindingKind DiskSpace = Add("disk_space", Writes, Risk, "disk_full");
+    public static readonly FindingKind DiskInodes = Add("disk_inodes", Writes, Risk, "disk_full");
+    public static readonly FindingKind DiskFull = Add(
+        "disk_full",
+        Writes,
+        Risk,
+        "write_fault",
+        "start_failed",
+        "server_down",
+        "replication_failed",
+        "not_streaming",
+        "event_journal"
+    );
+    public static readonly FindingKind CertificateExpired = Add(
+        "certificate_expired",
+        Failover,
+        Risk,
+        "dcs_connection",
+        "peer_unreachable",
+        "replication_login",
+        "failover_login",
+        "rewind_login"
+    );
+    public static readonly FindingKind CertificateExpiring = Add("certificate_expiring", Security, Risk);
+    public static readonly FindingKind CertificateNotLoaded = Add("certificate_not_loaded", Security);
+    public static readonly FindingKind GuardOff = Add("guard_off", Failover, Setup);
+    public static readonly FindingKind WatchdogUnused = Add("watchdog_unused", Failover, Setup);
+    public static readonly FindingKind EventJournal = Add("event_journal", Failover);
+    public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup | Decisive);
+    public static readonly FindingKind HbaTrust = Add("hba_trust", Security, Setup | Decisive);
+    public static readonly FindingKind ApiNoTls = Add("api_no_tls", Security, Setup);
+    public static readonly FindingKind PostgresNoTls = Add("postgres_no_tls", Security, Setup);
 
     // The differences between the members.
     public static readonly FindingKind VersionDrift = Add("version_drift", Failover);

@@ -7,8 +7,6 @@ namespace HaAgent.Postgres.Doctor;
 /// <summary>The queries of <c>haagentctl doctor</c>. They also work on a replication connection.</summary>
 internal static class DoctorQueries
 {
-    public const string MayExecute = "SELECT pg_catalog.has_function_privilege($1::text, 'EXECUTE')";
-
     /// <summary>
     /// The agent's session overrides some parameters, such as <c>statement_timeout</c>. Their values for other sessions
     /// are taken from the configuration files.

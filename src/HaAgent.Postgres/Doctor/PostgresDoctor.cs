@@ -1,12 +1,6 @@
-using System.Net.Sockets;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
-using HaAgent.Model.Server;
-using HaAgent.Model.Values;
 using HaAgent.Net;
-using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;
-using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using Npgsql;
 
@@ -23,6 +17,12 @@ public sealed class PostgresDoctor
     internal PostgresDoctor(ServerContext context) => _context = context;
 
     public ServerFileReader Files => new(_context);
+
+    public LoginProbe Logins => new(_context);
+
+    public ServerAccessChecks Access => new(_context);
+
+    public DiskChecks Disks => field ??= new(_context);
 
     public ServerChecker Checker => new(_context);
 
@@ -65,76 +65,4 @@ public sealed class PostgresDoctor
                 _context.Clock
             );
     }
-
-    /// <summary>Opens a physical replication connection to another member, as a standby would.</summary>
-    public Task<LoginResult> TestReplicationLoginAsync(Member member) =>
-        TestLoginAsync(member, _context.Options.Replication, _context.Connections.CreateReplicationSource, []);
-
-    /// <summary>Logs in to another member as the rewind user, and checks the privileges that pg_rewind needs.</summary>
-    public Task<LoginResult> TestRewindLoginAsync(Member member) =>
-        TestLoginAsync(
-            member,
-            _context.Options.Rewind,
-            address => _context.Connections.CreateRewindSource(address),
-            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : []
-        );
-
-    private async Task<LoginResult> TestLoginAsync(
-        Member member,
-        UserCredentials credentials,
-        Func<UpstreamAddress, SessionSource> createSource,
-        string[] functions
-    )
-    {
-        var user = credentials.Username ?? Environment.UserName;
-        if (!UpstreamAddress.TryParse(member.ConnUrl, out var address))
-        {
-            return new(user, LoginOutcome.Inconclusive, "the member has published no valid conn_url");
-        }
-
-        try
-        {
-            await using var session = await SqlSession.OpenAsync(
-                createSource(address),
-                _context.Clock,
-                Timeout,
-                CancellationToken.None
-            );
-            foreach (var function in functions)
-            {
-                if (await session.QueryAsync(DoctorQueries.MayExecute, function) is not [[true]])
-                {
-                    return new(user, LoginOutcome.MissingPrivilege, $"the user may not execute {function}");
-                }
-            }
-
-            return new(user, LoginOutcome.Accepted, Error: null);
-        }
-        catch (PostgresException e) when (DependsOnRole(e, member))
-        {
-            return new(user, LoginOutcome.Inconclusive, "pg_hba.conf differs by role, and the member is a standby");
-        }
-        catch (Exception e) when (IsLoginFailure(e))
-        {
-            return new(user, Classify(e), SqlErrors.Describe(e));
-        }
-    }
-
-    private bool DependsOnRole(PostgresException error, Member member) =>
-        error.SqlState == PostgresErrorCodes.InvalidAuthorizationSpecification
-        && member.Role == PostgresRole.Replica
-        && !(_context.Configuration.GetHbaLines(isPrimary: true) ?? []).SequenceEqual(
-            _context.Configuration.GetHbaLines(isPrimary: false) ?? []
-        );
-
-    private static bool IsLoginFailure(Exception e) => e is NpgsqlException or TimeoutException;
-
-    private static LoginOutcome Classify(Exception e) =>
-        e switch
-        {
-            PostgresException { SqlState: PostgresErrorCodes.CannotConnectNow } => LoginOutcome.Unreachable,
-            TimeoutException or NpgsqlException { InnerException: TimeoutException or SocketException } =>
-                LoginOutcome.Unreachable,
-            _ => LoginOutcome.Refused,
-        };
 }

@@ -1,7 +1,6 @@
 using System.Text;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Settings.Dynamic;
-using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Reconfiguration;
 using HaAgent.Postgres.Runtime;
@@ -20,19 +19,6 @@ public sealed class ServerFileReader
     private readonly ServerContext _context;
 
     internal ServerFileReader(ServerContext context) => _context = context;
-
-    /// <summary>Returns the space for the WAL, the data directory and each tablespace.</summary>
-    public DiskUsage[] MeasureDisks()
-    {
-        var tablespaces = GetDataPath("pg_tblspc");
-        var others = Directory.Exists(tablespaces) ? Directory.GetDirectories(tablespaces) : [];
-        return
-        [
-            Measure(_context.DataDirectory, holdsWal: false),
-            Measure(GetDataPath("pg_wal"), holdsWal: true),
-            .. others.Select(path => Measure(path, holdsWal: false)),
-        ];
-    }
 
     /// <summary>Returns the certificate files that the server uses for TLS, by parameter name.</summary>
     public IEnumerable<(string Setting, string Path)> FindCertificates() =>
@@ -70,17 +56,6 @@ public sealed class ServerFileReader
     /// <summary>Returns the end of the postmaster's output and of the logging collector's current file.</summary>
     public string ReadLog() =>
         ReadTail(_context.Options.PostmasterLog) + (_context.FindCollectorLog() is { } path ? ReadTail(path) : "");
-
-    private string GetDataPath(string path) => Path.Combine(_context.DataDirectory, path);
-
-    private static DiskUsage Measure(string path, bool holdsWal)
-    {
-        var existing = UnixFileSystem.FindNearestExistingDirectory(path);
-        var directory = UnixFileSystem.GetRealPath(existing) ?? existing;
-        var drive = new DriveInfo(directory);
-        var free = drive.AvailableFreeSpace;
-        return new DiskUsage(directory, holdsWal, free, drive.TotalSize - drive.TotalFreeSpace + free);
-    }
 
     private static string ReadTail(string path)
     {

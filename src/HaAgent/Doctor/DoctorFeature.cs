@@ -1,5 +1,10 @@
+using HaAgent.Checks;
+using HaAgent.Configuration.Options;
 using HaAgent.Features;
+using HaAgent.Guarding;
+using HaAgent.Model.Findings;
 using HaAgent.Rest.Endpoints;
+using HaAgent.Rest.PeerClient;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -8,6 +13,22 @@ namespace HaAgent.Doctor;
 /// <summary>The measurements for <c>haagentctl doctor</c>; see docs/operate/doctor.md.</summary>
 internal sealed class DoctorFeature : IAgentFeature
 {
+    public Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken)
+    {
+        var root = check.Local.Root;
+        var deviceError = WatchdogDevice.FindAccessError(WatchdogOptions.Read(root).Device);
+        IEnumerable<Finding> findings =
+        [
+            .. HostChecks.CheckApi(RestApiOptions.Read(root), new(check.Local.Scope, check.Local.Name)),
+            .. HostChecks.CheckFencing(root, !FencingSchema.IsGuardEnabled.ReadOrDefault(root), deviceError),
+            .. CertificateChecks.CheckConfigured(root, TimeProvider.System.GetUtcNow()),
+        ];
+        check.Warnings.AddRange(
+            findings.Where(finding => finding.Severity != Severity.Ok).Select(finding => finding.ToString())
+        );
+        return Task.CompletedTask;
+    }
+
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {
         ServerCheckRegistration.Add(services, agent.Postgres);
@@ -24,5 +45,55 @@ internal sealed class DoctorFeature : IAgentFeature
         {
             UsesCredentials = true,
         });
+        AddHostChecks(services, agent);
     }
+
+    private static void AddHostChecks(IServiceCollection services, FeatureContext agent)
+    {
+        var (postgres, clock) = (agent.Postgres.Doctor, agent.Clock);
+        Add("the disks", Question.Writes, CheckSchedule.Continuous, context =>
+            Task.FromResult(postgres.Disks.Run().Select(finding => finding.ForRole(context.IsLeader)))
+        );
+        Add(
+            "the link to the upstream",
+            Question.Failover,
+            CheckSchedule.Continuous,
+            new UpstreamLinkCheck(clock).RunAsync
+        );
+        Add("the DCS", Question.Failover, CheckSchedule.Rare, context => DcsChecks.RunAsync(context, clock));
+        Add("the certificates", Question.Security, CheckSchedule.Rare, new CertificateChecks(postgres, clock).RunAsync);
+        Add("pg_hba.conf", Question.Security, CheckSchedule.Rare, context =>
+            postgres.Access.RunAsync(context.Commands)
+        );
+        services.AddSingleton(provider => new NodeCheck(
+            "the connections to the other members",
+            Question.Failover,
+            CheckSchedule.Rare,
+            context =>
+                new ConnectionChecks(context, provider.GetRequiredService<HttpPeerClient>(), postgres.Logins).RunAsync()
+        ));
+        services.AddSingleton(provider => new NodeCheck(
+            "the agent's settings",
+            Question.Security,
+            CheckSchedule.Continuous,
+            context => Task.FromResult(CheckAgent(context, agent, provider.GetRequiredService<LeaseGuard>()))
+        ));
+
+        void Add(
+            string subject,
+            Question question,
+            CheckSchedule schedule,
+            Func<CheckContext, Task<IEnumerable<Finding>>> run
+        ) => services.AddSingleton(new NodeCheck(subject, question, schedule, run));
+    }
+
+    private static IEnumerable<Finding> CheckAgent(CheckContext context, FeatureContext agent, LeaseGuard guard) =>
+        [
+            .. HostChecks.CheckApi(context.Options.Rest, context.Commands),
+            .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
+            .. HostChecks.CheckRewind(context),
+            .. HostChecks.CheckJournal(agent.Events.Journal.Fault),
+            .. HostChecks.CheckDns(),
+            .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),
+        ];
 }

@@ -49,13 +49,6 @@ internal static partial class GuardLog
     public static partial void OtherGuardTerminated(ILogger logger, int pid);
 
     [LoggerMessage(
-        EventId = 6107,
-        Level = LogLevel.Warning,
-        Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has expired"
-    )]
-    public static partial void Disabled(ILogger logger);
-
-    [LoggerMessage(
         EventId = 6106,
         Level = LogLevel.Error,
         Message = "Lease guard could not be started: {Problem}. This node cannot be the leader without a lease guard"

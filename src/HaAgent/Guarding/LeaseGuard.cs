@@ -120,7 +120,6 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         watchdog.Start();
         if (!FencingSchema.IsGuardEnabled.Read(configuration))
         {
-            GuardLog.Disabled(log);
             return new LeaseGuard(deadlineRecord, dataDirectory, supervisor: null, watchdog);
         }
 

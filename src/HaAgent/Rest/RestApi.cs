@@ -89,9 +89,7 @@ internal sealed class RestApi : IAsyncDisposable
         try
         {
             api._tls.ApplyOptions(options.Tls);
-            api.ApplyAccessRules(
-                await AccessRules.LoadAsync(options, dependencies.Clock, api._logger, cancellationToken)
-            );
+            api._access = await AccessRules.LoadAsync(options, dependencies.Clock, api._logger, cancellationToken);
             api._listener = await api.ListenAsync(options, cancellationToken);
             return api;
         }
@@ -133,7 +131,7 @@ internal sealed class RestApi : IAsyncDisposable
             access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
         }
 
-        ApplyAccessRules(access);
+        _access = access;
         var hasNewAddress = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
         _options = !hasNewAddress
             ? options
@@ -243,16 +241,6 @@ internal sealed class RestApi : IAsyncDisposable
         var urls = server.Addresses.Select(url => $"{url.Scheme}://{url.Host}:{url.Port}");
         RestLog.Listening(_logger, string.Join(", ", urls));
         return server;
-    }
-
-    private void ApplyAccessRules(AccessRules access)
-    {
-        if (!access.IsProtected && _access is not { IsProtected: false })
-        {
-            RestLog.Unprotected(_logger);
-        }
-
-        _access = access;
     }
 
     private RestTlsOptions? ApplyTls(RestTlsOptions? requested)

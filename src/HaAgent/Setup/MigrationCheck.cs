@@ -106,14 +106,7 @@ internal sealed class MigrationCheck(
         );
 
     private bool RefusesRemoteCommands() =>
-        RestApiOptions.Read(local.Root)
-            is {
-                Authentication: null,
-                Tls: null or { VerifyClient: ClientVerification.None },
-                AllowlistIncludeMembers: false,
-                Commands.AllowsUnauthenticated: false,
-            } api
-        && (api.Allowlist.IsEmpty || api.Allowlist.Any(entry => AllowlistEntry.ParseNetwork(entry)?.PrefixLength == 0));
+        RestApiOptions.Read(local.Root) is { IsProtected: false, Commands.AllowsUnauthenticated: false };
 
     /// <summary>The validation runs outside of the service, but the postmaster shows what its children get.</summary>
     private bool HasPostmasterNetworkCapabilities()

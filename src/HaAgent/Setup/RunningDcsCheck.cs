@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Doctor;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
@@ -33,6 +34,15 @@ internal static class RunningDcsCheck
             var migration = new MigrationCheck(local, dynamic.Document, accepted.Settings, cluster?.Members ?? []);
             warnings = warnings
                 .AddRange(CheckTtl(backend, result, accepted.Settings))
+                .AddRange(
+                    DcsChecks
+                        .CheckRetryTimeout(
+                            accepted.Settings,
+                            result.LeaseTerms ?? LeaseTerms.Exact,
+                            new(local.Scope, local.Name)
+                        )
+                        .Select(finding => finding.ToString())
+                )
                 .AddRange(await migration.GetWarningsAsync(clock, cancellationToken));
         }
 

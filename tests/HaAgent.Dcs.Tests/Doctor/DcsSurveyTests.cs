@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Consul.Doctor;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Doctor;
 using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
@@ -32,17 +34,20 @@ public sealed class DcsSurveyTests
 
         // Consul's Autopilot soon removes a failed server from the Raft peers.
         await servers.Members[2].KillAsync();
-        await WaitForAsync(survey =>
+        var degraded = await WaitForAsync(survey =>
             survey.Availability == DcsAvailability.Available
             && survey.Servers.Count(server => server.IsHealthy == true) == 2
             && survey.Servers.All(server => server.IsHealthy is not null)
         );
 
+        Assert.Equal(degraded.Servers.Length == 3, FindFaults(degraded) is [{ Id: "dcs_server_down" }]);
+
         await servers.Members[1].KillAsync();
-        await WaitForAsync(survey => survey.Availability == DcsAvailability.NoQuorum);
+        var minority = await WaitForAsync(survey => survey.Availability == DcsAvailability.NoQuorum);
+        Assert.Equal("dcs_no_quorum", Assert.Single(FindFaults(minority)).Id);
 
         await servers.Members[0].KillAsync();
-        Assert.Equal(DcsAvailability.Unreachable, (await SurveyAsync(name, section)).Availability);
+        Assert.Matches("^dcs_connection: .*is refused", $"{FindFaults(await SurveyAsync(name, section))[0]}");
 
         Task<DcsSurvey> WaitForAsync(Func<DcsSurvey, bool> condition) =>
             Eventually.FindAsync("the survey shows the state", Timeout, async () =>
@@ -56,7 +61,10 @@ public sealed class DcsSurveyTests
         await using var etcd = await EtcdServers.StartAsync(new() { QuotaBytes = 64 << 10 });
         await Assert.ThrowsAnyAsync<Exception>(() => etcd.WriteAsync("/large", new string('x', 128 << 10)));
 
-        Assert.Equal(["NOSPACE"], (await SurveyAsync("etcd3", new() { ["hosts"] = etcd.Hosts })).Alarms);
+        var survey = await SurveyAsync("etcd3", new() { ["hosts"] = etcd.Hosts });
+        Assert.Equal(["NOSPACE"], survey.Alarms);
+        Assert.Equal("dcs_alarm", FindFaults(survey)[0].Id);
+        Assert.False(survey.IsOpen || survey.IsUnencrypted, "Other hosts cannot reach loopback.");
     }
 
     [Fact]
@@ -76,7 +84,7 @@ public sealed class DcsSurveyTests
             );
 
         Assert.True(Assert.Single((await LogInAsync("right")).Servers).IsHealthy);
-        Assert.Equal(DcsAvailability.Denied, (await LogInAsync("wrong")).Availability);
+        Assert.Equal("dcs_denied", Assert.Single(FindFaults(await LogInAsync("wrong"))).Id);
     }
 
     [Fact]
@@ -109,6 +117,10 @@ public sealed class DcsSurveyTests
 
         Assert.Equal(DcsAvailability.Unreachable, survey.Availability);
         Assert.Equal(28, (Assert.Single(survey.Certificates).Expiry - DateTimeOffset.UtcNow).Days);
+        Assert.Matches("TLS fails", Assert.Single(FindFaults(survey)).Cause);
+        Assert.Equal(Severity.Warning, FindFaults(survey, daysLater: 10)[1].Severity);
+        Assert.Equal(Severity.Critical, FindFaults(survey, daysLater: 25)[1].Severity);
+        Assert.Equal("certificate_expired", FindFaults(survey, daysLater: 30)[1].Id);
     }
 
     [Theory]
@@ -128,6 +140,13 @@ public sealed class DcsSurveyTests
     [InlineData("3.5.3", false)]
     public void RatesTheDataLossOfEtcdAsCritical(string version, bool isCritical) =>
         Assert.Equal(isCritical, EtcdVersions.FindAdvisory(version)?.IsCritical);
+
+    private static Finding[] FindFaults(DcsSurvey survey, int daysLater = 0) =>
+        [
+            .. new DcsFindings("the DCS", survey)
+                .Find(DateTimeOffset.UtcNow.AddDays(daysLater))
+                .Where(finding => finding.IsFault),
+        ];
 
     private static async Task<DcsSurvey> SurveyAsync(string name, JsonObject section)
     {

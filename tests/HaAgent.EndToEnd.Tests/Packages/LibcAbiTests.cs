@@ -14,7 +14,7 @@ public partial class LibcAbiTests
         "dirent errno fcntl limits linux/watchdog poll sched signal spawn stddef sys/file sys/inotify "
         + "sys/ioctl sys/mman sys/prctl sys/resource sys/shm sys/stat sys/syscall sys/timerfd sys/wait time unistd "
         + "sys/socket netinet/in netinet/tcp net/if_arp linux/capability linux/if_ether linux/rtnetlink "
-        + "linux/inet_diag linux/sock_diag";
+        + "linux/inet_diag linux/sock_diag sys/statvfs";
 
     /// <summary>The sizes and values that code outside of <c>HaAgent.Linux</c> relies on.</summary>
     private static readonly string[] Assumptions =
@@ -66,6 +66,7 @@ public partial class LibcAbiTests
             .. Describe<PollFd>("pollfd", "fd events revents"),
             .. Describe<ResourceLimit>("rlimit", "rlim_cur rlim_max"),
             .. Describe<TimeSpec>("timespec", "tv_sec tv_nsec"),
+            .. Describe<StatVfsBuffer>("statvfs", "f_frsize f_blocks f_bfree f_bavail f_files f_favail f_flag"),
             .. Describe<StatxBuffer>(
                 "statx",
                 "stx_mask stx_nlink stx_uid stx_gid stx_mode stx_ino stx_btime.tv_sec stx_btime.tv_nsec stx_dev_major stx_dev_minor"

@@ -112,9 +112,9 @@ public class CredentialRotationTests : ClusterTestBase
         );
 
         replica.WriteConfiguration(replica.Configuration);
-        var report = (await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Out;
-        Assert.Contains("still in use: restapi.keyfile", report, StringComparison.Ordinal);
-        Assert.Contains("(ssl_cert_file) expired on", report, StringComparison.Ordinal);
+        var report = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).ToString();
+        Assert.Matches("certificate_not_loaded .*: restapi.keyfile", report);
+        Assert.Contains("in ssl_cert_file has expired", report, StringComparison.Ordinal);
 
         File.Copy(files.ServerKey, expired.ServerKey, overwrite: true);
         await Eventually.HoldsAsync("PostgreSQL presents the renewed certificate", LongTimeout, async () =>

@@ -82,6 +82,9 @@ public sealed class TestNetwork : IAsyncDisposable
     /// <summary>Drops the packets from a host to the DCS only.</summary>
     public Task IsolateFromDcsAsync(string name) => IsolateAsync(name, [DcsAddress]);
 
+    /// <summary>Drops the packets from a host to one other host.</summary>
+    public Task IsolateFromHostAsync(string name, string other) => IsolateAsync(name, [this[other].Address]);
+
     public async Task ReconnectAsync(string name)
     {
         await RunIpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent");

@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using HaAgent.Dcs.Consul.Client;
+using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Net;
 
@@ -10,23 +12,27 @@ namespace HaAgent.Dcs.Consul.Doctor;
 /// Unlike the endpoints of Autopilot, these need only <c>node_prefix</c> read access, and the gossip list is available
 /// without a quorum.
 /// </remarks>
-internal sealed class ConsulSurveyor(ConsulClient client, TimeProvider clock, CancellationToken cancellationToken)
+internal sealed class ConsulSurveyor(ConsulConnection connection, CancellationToken cancellationToken)
 {
     private const int AliveStatus = 1;
 
-    /// <summary>Longer than the 7 s for which a Consul agent holds a request while there is no leader.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(9);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     public async Task<DcsSurvey> RunAsync()
     {
-        var options = client.Options;
+        var options = connection.Client.Options;
         await HostResolver.Shared.PrepareAsync(options.Address, cancellationToken);
-        var expiry = ServerCertificateProbe.GetExpiryAsync(options.Address, options.Tls?.CreateOptions(), clock);
+        var expiry = ServerCertificateProbe.GetExpiryAsync(
+            options.Address,
+            options.Tls?.CreateOptions(),
+            connection.Clock
+        );
 
         var leaderKey = string.Join(
             '/',
             options.Keys.LeaderPath.TrimStart('/').Split('/').Select(Uri.EscapeDataString)
         );
+        var acceptsAnonymous = AcceptsAnonymousWritesAsync(options);
         var replies = await Task.WhenAll(
             GetAsync($"kv/{leaderKey}?consistent"),
             GetAsync("status/peers"),
@@ -46,6 +52,8 @@ internal sealed class ConsulSurveyor(ConsulClient client, TimeProvider clock, Ca
         {
             Error = (read.Error ?? peerReply.Error)?.Message
                 ?? "the token may not read the servers' nodes (node_prefix), or they are in another datacenter",
+            IsOpen = await acceptsAnonymous && !(options.Address.IsLoopback && peers.All(LoopbackHost.Matches)),
+            IsUnencrypted = options is { Tls: null, Address.IsLoopback: false },
             Certificates = await expiry is { } at ? [(options.Address.Authority, at)] : [],
         };
     }
@@ -85,8 +93,15 @@ internal sealed class ConsulSurveyor(ConsulClient client, TimeProvider clock, Ca
         };
     }
 
+    private async Task<bool> AcceptsAnonymousWritesAsync(ConsulOptions options)
+    {
+        var probe = new ConsulKeyStore(connection).CreateWriteProbe();
+        var reply = await connection.Client.SendAsync(probe, options with { Token = null }, Timeout, cancellationToken);
+        return options.Tls?.ClientCertificate is null && !ConsulCommit.From(reply).HasFailed;
+    }
+
     private Task<ConsulReply> GetAsync(string path) =>
-        client.SendAsync(
+        connection.Client.SendAsync(
             new ConsulRequest(HttpMethod.Get, path) { ExpectedStatus = System.Net.HttpStatusCode.NotFound },
             Timeout,
             cancellationToken

@@ -8,6 +8,7 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -16,7 +17,7 @@ namespace HaAgent.Dcs.Etcd.Doctor;
 /// <summary>Asks each etcd member for its status, and for a read that needs a quorum.</summary>
 internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, CancellationToken cancellationToken)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     public async Task<DcsSurvey> RunAsync()
     {
@@ -41,9 +42,15 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
             voters.Count > 0
                 ? voters.Select(member => Describe(member, probes))
                 : probes.Select(probe => Describe(probe.Url.Authority, probe, isHealthy: null));
+        var urls = voters.SelectMany(GetClientUrls).Concat(configured);
         return new DcsSurvey(availability, [.. servers])
         {
             Error = DescribeError(availability, probes),
+            QuotaUsage = probes.Select(probe => probe.QuotaUsage).DefaultIfEmpty().Max(),
+            IsOpen =
+                probes.Any(probe => probe is { Read.IsOk: true, IsAnonymous: true })
+                && urls.Any(url => !url.IsLoopback),
+            IsUnencrypted = probes.Any(probe => probe.Url is { Scheme: "http", IsLoopback: false }),
             Certificates =
             [
                 .. from probe in probes
@@ -97,6 +104,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         {
             null when member.ClientURLs.Count == 0 => false,
             null or { IsDenied: true } => null,
+            { HasResponded: true } when GetAvailability(probes) == DcsAvailability.NoQuorum => null,
             _ => probe.Read.IsOk,
         };
         return Describe(probe?.Url.Authority ?? urls.FirstOrDefault()?.Authority ?? $"{member.ID:x}", probe, isHealthy);
@@ -125,7 +133,12 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         var members = await CallAsync(EtcdMethods.MemberList, new MemberListRequest());
         var read = await CallAsync(EtcdMethods.Range, EtcdRequests.Read(options.Keys.LeaderPath));
         var outcome = read.Status.IsCausedByClient && !status.IsOk ? status.Status : read.Status;
-        return new EndpointProbe(url, status.Message, members.Message, outcome, await expiry);
+
+        // The connection logs in only if etcd demands it.
+        var isAnonymous =
+            connection.Login.Token is null
+            && (url.Scheme == Uri.UriSchemeHttp || options.Tls?.ClientCertificate is null);
+        return new EndpointProbe(url, status.Message, members.Message, outcome, await expiry, isAnonymous);
 
         Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
             GrpcMethod<TRequest, TResponse> method,
@@ -141,9 +154,13 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         StatusResponse? Status,
         MemberListResponse? Members,
         GrpcStatus Read,
-        DateTimeOffset? CertificateExpiry
+        DateTimeOffset? CertificateExpiry,
+        bool IsAnonymous
     )
     {
+        /// <summary>etcd has reported its quota since version 3.6.</summary>
+        public double QuotaUsage => Status is { DbSizeQuota: > 0 } ? (double)Status.DbSize / Status.DbSizeQuota : 0;
+
         public ulong? MemberId => (Status?.Header ?? Members?.Header)?.MemberId;
 
         public bool HasResponded => MemberId is not null || Read.Origin == GrpcOrigin.Server;

@@ -40,15 +40,13 @@ internal sealed class AccessRules
     }
 
     /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
-    public bool IsProtected =>
-        RequiresCredentials || (RequiresAddressCheck(includeMembers: true) && !_allowlist.AllowsAllAddresses);
+    public bool IsProtected => _options.IsProtected;
 
     /// <summary>The user name that state-changing requests must send; null if they need no password.</summary>
     public string? Username => _options.Authentication?.Username;
 
     /// <summary>Whether state-changing requests require a password or a client certificate.</summary>
-    public bool RequiresCredentials =>
-        _expectedDigest is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
+    public bool RequiresCredentials => _options.RequiresCredentials;
 
     /// <summary>Returns the rules of a request to the REST API, even if a reload has replaced them.</summary>
     public static AccessRules For(HttpRequest request) =>

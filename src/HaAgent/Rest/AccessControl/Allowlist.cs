@@ -13,8 +13,6 @@ internal sealed class Allowlist(List<IPNetwork> networks, List<string> names)
     /// <summary>Whether the allowlist has entries. If none of them resolves, every address is denied.</summary>
     public bool IsConfigured => networks.Count > 0 || names.Count > 0;
 
-    public bool AllowsAllAddresses => networks.Exists(network => network.PrefixLength == 0);
-
     public static async Task<Allowlist> LoadAsync(
         ImmutableArray<string> entries,
         ILogger logger,

@@ -13,14 +13,6 @@ internal static partial class RestLog
     public static partial void UnresolvedAllowlistItem(ILogger logger, string item);
 
     [LoggerMessage(
-        EventId = 5400,
-        Level = LogLevel.Warning,
-        Message = "The REST API is not protected: any client that reaches it can restart, reinitialize, fail over and "
-            + "reconfigure the cluster. Set restapi.authentication, restapi.allowlist or restapi.verify_client"
-    )]
-    public static partial void Unprotected(ILogger logger);
-
-    [LoggerMessage(
         EventId = 5020,
         Level = LogLevel.Warning,
         Message = "received failover request with leader specified - performing switchover instead"

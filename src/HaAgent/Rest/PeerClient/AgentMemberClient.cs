@@ -55,11 +55,6 @@ internal sealed class AgentMemberClient : MemberClient
         _reportedPlainHttpAddresses.Clear();
     }
 
-    /// <summary>
-    /// Logs an error, once per address, if the REST password would be withheld because the URL does not use TLS.
-    /// </summary>
-    public void LogIfPasswordWithheld(Uri url) => _ = GetCredentials(url, _settings);
-
     protected override string? GetAuthorization(HttpMethod method, Uri url) =>
         CtlOptions.NeedsCredentials(method) ? GetCredentials(url, _settings)?.ToHeader() : null;
 

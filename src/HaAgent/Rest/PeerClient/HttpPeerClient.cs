@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
@@ -26,20 +25,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 {
     private static readonly TimeSpan WarmUpTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// How often TLS connections are rechecked, because a certificate can expire at any time. The interval exceeds the
-    /// connection lifetime, so that every check performs a new handshake.
-    /// </summary>
-    private static readonly TimeSpan TlsCheckInterval = MemberClient.ConnectionLifetime + TimeSpan.FromSeconds(5);
-
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly AgentMemberClient _client;
-
-    /// <summary>The last TLS error that was logged for each member.</summary>
-    private readonly ConcurrentDictionary<NodeName, string> _tlsErrors = new();
-    private ImmutableArray<PeerAddress> _checkedPeers = [];
-    private long _nextCheckAt;
 
     /// <param name="settings">See <see cref="ApplyOptions"/>.</param>
     /// <param name="connectTimeout">The timeout for opening a connection; null for the default.</param>
@@ -56,44 +44,11 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     }
 
     /// <summary>Sets the credentials and certificates for later requests.</summary>
-    public void ApplyOptions(CtlOptions settings)
-    {
-        _client.ApplyOptions(settings);
-        _tlsErrors.Clear(); // Forget the logged errors, so that those that persist are logged again.
-        Volatile.Write(ref _nextCheckAt, 0);
-    }
+    public void ApplyOptions(CtlOptions settings) => _client.ApplyOptions(settings);
 
-    /// <summary>
-    /// Tests the TLS connections to the other members in advance, because during an election it is too late to replace
-    /// a certificate. Also logs an error for each member from which the REST password is withheld. The checks run after
-    /// a start or a reload, when a member's HTTPS address changes, and every few minutes.
-    /// </summary>
-    /// <remarks>Called on the event loop thread after each HA cycle. Does not block.</remarks>
-    public void CheckPeersIfDue(ClusterState cluster, NodeName self)
-    {
-        ImmutableArray<PeerAddress> tlsPeers =
-        [
-            .. from member in cluster.Members
-            where member.Name != self && member.ApiUrl?.StartsWith("https:", StringComparison.OrdinalIgnoreCase) == true
-            select new PeerAddress(member.Name, member.ApiUrl!), // Not null because of the filter.
-        ];
-        var now = Instant.Now(_clock);
-        if (now.Ticks < Volatile.Read(ref _nextCheckAt) && tlsPeers.SequenceEqual(_checkedPeers))
-        {
-            return;
-        }
-
-        _checkedPeers = tlsPeers;
-        Volatile.Write(ref _nextCheckAt, (now + TlsCheckInterval).Ticks);
-        WarmUp(tlsPeers);
-        foreach (var member in cluster.Members.Where(member => member.Name != self))
-        {
-            if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url))
-            {
-                _client.LogIfPasswordWithheld(url);
-            }
-        }
-    }
+    /// <summary>Requests a member's status document, as an election would. Network errors are not thrown.</summary>
+    public Task<MemberReply> GetStatusAsync(Member member, TimeSpan timeout) =>
+        _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);
 
     /// <summary>
     /// Finds out which process listens at an address. A network error is returned as a result, not thrown.
@@ -218,24 +173,11 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private async Task WarmUpConnectionAsync(PeerAddress peer) =>
         LogOutcome(peer, await SendAsync(peer, new(HttpMethod.Options, "", WarmUpTimeout)).ConfigureAwait(false));
 
-    /// <summary>
-    /// Logs a failed request. A TLS failure is logged as an error, once per member and error text. Such a failure needs
-    /// an operator, because an election that cannot query the member may promote a replica that lacks commits.
-    /// </summary>
     private void LogOutcome(PeerAddress peer, MemberReply reply)
     {
-        switch (reply.Failure)
+        if (reply.Failure is not null)
         {
-            case null when _tlsErrors.TryRemove(peer.Name, out _):
-                PeersLog.TlsRecovered(_logger, peer.Name.Value);
-                break;
-            case MemberFailure.Tls when _tlsErrors.GetValueOrDefault(peer.Name) != reply.Text:
-                _tlsErrors[peer.Name] = reply.Text;
-                PeersLog.TlsFailed(_logger, peer.Name.Value, reply.Text);
-                break;
-            case not null:
-                PeersLog.NoResponse(_logger, peer.Name.Value, reply.Text);
-                break;
+            PeersLog.NoResponse(_logger, peer.Name.Value, reply.Text);
         }
     }
 }
@@ -252,20 +194,6 @@ internal static partial class PeersLog
 
     [LoggerMessage(EventId = 5111, Level = LogLevel.Debug, Message = "Request to member {Peer} failed: {Detail}")]
     public static partial void NoResponse(ILogger logger, string peer, string detail);
-
-    [LoggerMessage(
-        EventId = 5250,
-        Level = LogLevel.Error,
-        Message = "Member {Peer} is alive, but its WAL position cannot be queried because TLS fails: {Detail}. Fix this before the leader fails: an election would wait up to ttl for {Peer}, and may then promote a replica that lacks commits"
-    )]
-    public static partial void TlsFailed(ILogger logger, string peer, string detail);
-
-    [LoggerMessage(
-        EventId = 5251,
-        Level = LogLevel.Information,
-        Message = "TLS connections to member {Peer} work again"
-    )]
-    public static partial void TlsRecovered(ILogger logger, string peer);
 
     [LoggerMessage(
         EventId = 5210,

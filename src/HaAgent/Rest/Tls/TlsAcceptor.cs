@@ -60,11 +60,6 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
             }
 
             TlsLog.CertificateLoaded(logger, loaded.SerialNumber, loaded.NotAfter);
-            if (loaded.NotAfter <= now)
-            {
-                TlsLog.CertificateExpired(logger, settings!.CertificateFile!, loaded.NotAfter);
-            }
-
             if (settings!.Ciphers is { } ciphers && loaded.Ciphers is null)
             {
                 TlsLog.CiphersNotSupported(logger, ciphers);
@@ -125,13 +120,6 @@ internal static partial class TlsLog
         Message = "The REST API keeps its previous TLS settings and certificate. If the TLS settings were changed, it also keeps its previous password and allowlist: {Problem}"
     )]
     public static partial void ReloadFailed(ILogger logger, string problem);
-
-    [LoggerMessage(
-        EventId = 5202,
-        Level = LogLevel.Error,
-        Message = "restapi.certfile = '{File}': this certificate expired on {NotAfter:u}; clients that verify it do not connect"
-    )]
-    public static partial void CertificateExpired(ILogger logger, string file, DateTimeOffset notAfter);
 
     [LoggerMessage(
         EventId = 5203,

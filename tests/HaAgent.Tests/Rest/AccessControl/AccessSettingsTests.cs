@@ -1,4 +1,6 @@
 using HaAgent.Configuration.Options;
+using HaAgent.Doctor;
+using HaAgent.Model.Findings;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
 
@@ -45,21 +47,16 @@ public class AccessSettingsTests
     [InlineData("allowlist: [10.0.0.0/8]", 0)]
     [InlineData("allowlist_include_members: true", 0)]
     [InlineData(SecuredApi.Password, 0)]
-    public async Task WarnsAtStart_WhenNothingProtectsTheApi(string restapi, int warnings)
+    public void ReportsAnApiThatNothingProtects_UnlessItListensOnLoopback(string restapi, int warnings)
     {
-        using var log = new CapturedLog();
-        await using var api = await SecuredApi.StartAsync(restapi, logs: log);
-        Assert.Equal(warnings, log.GetLines(LogLevel.Warning).Length);
-    }
+        Assert.Equal([.. Enumerable.Repeat("api_open", warnings), "api_no_tls"], FindProblems("0.0.0.0"));
+        Assert.Empty(FindProblems("::1"));
 
-    [Fact]
-    public async Task WarnsOnce_WhenAReloadRemovesTheProtection()
-    {
-        using var log = new CapturedLog();
-        await using var api = await SecuredApi.StartAsync(SecuredApi.Password, logs: log);
-        await api.Api.ApplyAsync(SecuredApi.ParseOptions(), TestToken);
-        await api.Api.ApplyAsync(SecuredApi.ParseOptions(), TestToken);
-        Assert.StartsWith("The REST API is not protected", Assert.Single(log.GetLines(LogLevel.Warning)));
+        IEnumerable<string> FindProblems(string host) =>
+            HostChecks
+                .CheckApi(SecuredApi.ParseOptions(restapi) with { ListenHost = host }, new("demo", new("a")))
+                .Where(finding => finding.Severity != Severity.Ok)
+                .Select(finding => finding.Id);
     }
 
     [Fact]

@@ -5,12 +5,12 @@ using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Rest.PeerClient;
 using HaAgent.Rest.Status;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Tests.Support;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Rest.PeerClient;
 
@@ -62,58 +62,30 @@ public sealed class PeerTlsTests : IDisposable
     /// to a replica that lacks commits.
     /// </summary>
     [Fact]
-    public async Task ChecksTlsInAdvance_AndLogsFailures()
+    public async Task ExplainsWhyTlsFails()
     {
         await using var api = await StartAsync(ClientVerification.Required, _files);
-        using var log = new CapturedLog();
+        var foreign = TestCertificates.Create(Path.Combine(_directory.Path, "foreign"));
         using var peers = PeerClientFactory.Create(
             TrustedClientOptions() with
             {
-                CaCertificateFile = TestCertificates.Create(Path.Combine(_directory.Path, "foreign")).CaCertificate,
-            },
-            log
+                CaCertificateFile = foreign.CaCertificate,
+            }
         );
-        var cluster = ClusterState.Empty with
-        {
-            Members =
-            [
-                new Member { Name = new("b"), ApiUrl = Url(api) },
-                new Member { Name = NodeStatusBuilder.Self, ApiUrl = $"https://127.0.0.1:{Ports.Lease()}/patroni" },
-            ],
-        };
-        peers.CheckPeersIfDue(cluster, NodeStatusBuilder.Self);
-        await WaitForLogLinesAsync(LogLevel.Error, 1);
-        var message = log.GetLines(LogLevel.Error)[0];
-        Assert.StartsWith(
-            "Member b is alive, but its WAL position cannot be queried ",
-            message,
-            StringComparison.Ordinal
-        );
-        Assert.Matches(@"the certificate with serial number [0-9A-F]+ is not accepted: \w", message);
+        await AssertFailsAsync(@"the certificate with serial number [0-9A-F]+ is not accepted: \w");
 
-        // The same error is logged again only after a reload.
-        peers.CheckPeersIfDue(cluster, NodeStatusBuilder.Self);
-        Assert.Equal(TlsFailure, await PollAsync(api, peers));
-        Assert.Single(log.GetLines(LogLevel.Error));
         peers.ApplyOptions(new CtlOptions());
-        peers.CheckPeersIfDue(cluster, NodeStatusBuilder.Self);
-        await WaitForLogLinesAsync(LogLevel.Error, 2);
-        Assert.Contains(
-            "the member may not accept ctl.certfile",
-            log.GetLines(LogLevel.Error)[1],
-            StringComparison.Ordinal
-        );
+        await AssertFailsAsync("the member may not accept ctl.certfile");
 
-        peers.ApplyOptions(TrustedClientOptions());
-        Assert.IsType<PeerResponse.Answered>(await PollAsync(api, peers));
-
-        Task WaitForLogLinesAsync(LogLevel level, int count) =>
-            Eventually.HoldsAsync(
-                $"{count} lines of {level}",
-                TimeSpan.FromSeconds(20),
-                () => log.GetLines(level).Length == count,
-                TestContext.Current.CancellationToken
+        async Task AssertFailsAsync(string pattern)
+        {
+            var reply = await peers.GetStatusAsync(
+                new Member { Name = new("b"), ApiUrl = Url(api) },
+                TimeSpan.FromSeconds(20)
             );
+            Assert.Matches(pattern, reply.Text);
+            Assert.Equal("TLS fails", ConnectionFailure.Classify(reply.Text).Cause);
+        }
     }
 
     /// <summary>

@@ -1,0 +1,154 @@
+using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Findings;
+
+namespace HaAgent.Dcs.Doctor;
+
+/// <summary>Judges a survey of the DCS.</summary>
+/// <param name="name">The product name of the DCS.</param>
+public sealed class DcsFindings(string name, DcsSurvey survey)
+{
+    private const double MaxQuotaUsage = 0.8;
+
+    private readonly string _command = AdviceCommands.ShowDcsServers(name);
+
+    /// <remarks>A client without a quorum may be the one that is cut off, so it reports only on itself.</remarks>
+    public IEnumerable<Finding> Find(DateTimeOffset now) =>
+        [
+            CheckAvailability(),
+            .. survey.Availability == DcsAvailability.Available ? CheckServers().Concat(CheckProtection()) : [],
+            .. CheckStorage(),
+            .. survey.Certificates.SelectMany(certificate =>
+                CertificateValidity.Check($"of {name} at {certificate.Address}", certificate.Expiry, now, _command)
+            ),
+        ];
+
+    private Finding CheckAvailability() =>
+        survey.Availability switch
+        {
+            DcsAvailability.Unreachable => ConnectionFailure.Report(
+                FindingCatalog.DcsConnection,
+                $"no {name} server can be reached",
+                evidence: null,
+                survey.Error,
+                _command
+            ),
+            DcsAvailability.NoQuorum => FindingCatalog.DcsNoQuorum.Warning(
+                $"the {name} servers that can be reached have no quorum",
+                DescribeFailedServers(),
+                $"Start or reconnect a majority of the {name} servers.",
+                _command
+            ) with
+            {
+                Detail = survey.Error,
+            },
+            DcsAvailability.Denied => FindingCatalog.DcsDenied.Warning(
+                $"{name} rejects the credentials, or denies access to the keys",
+                evidence: null,
+                $"Correct the credentials in the configuration file, or their permissions in {name}.",
+                _command
+            ) with
+            {
+                Detail = survey.Error,
+            },
+            _ => FindingCatalog.DcsNoQuorum.Ok($"{name} has a quorum") with
+            {
+                Evidence = survey.Servers.Any(server => server.IsHealthy is null)
+                    ? $"the state of a server is unknown: {survey.Error}"
+                    : null,
+            },
+        };
+
+    private string? DescribeFailedServers() =>
+        survey.Servers.RemoveAll(server => server.IsHealthy != false) is [_, ..] failed
+            ? $"{failed.Length} of {survey.Servers.Length} are unavailable: {ListAddresses(failed)}"
+            : null;
+
+    private IEnumerable<Finding> CheckServers()
+    {
+        if (DescribeFailedServers() is { } failed)
+        {
+            yield return FindingCatalog.DcsServerDown.Warning(
+                $"a server of {name} is down or unreachable",
+                failed,
+                "Start or reconnect it before another one fails.",
+                _command
+            );
+        }
+
+        if (survey.Servers.Length is 1 or 2)
+        {
+            yield return FindingCatalog.DcsNoRedundancy.Warning(
+                $"{name} has fewer than three servers, so it tolerates no failure",
+                ListAddresses(survey.Servers),
+                $"Run three or five {name} servers.",
+                _command
+            );
+        }
+
+        foreach (var servers in survey.Servers.GroupBy(server => server.Version))
+        {
+            if (servers.First().Advisory is { } advisory)
+            {
+                yield return FindingCatalog.DcsVersion.Create(
+                    advisory.IsCritical ? Severity.Critical : Severity.Warning,
+                    $"the version of {name} has a known defect",
+                    ListAddresses(servers),
+                    $"Upgrade {name} to {advisory.FixedIn} or later.",
+                    _command
+                ) with
+                {
+                    Detail = $"{servers.Key} {advisory.Defect}",
+                };
+            }
+        }
+    }
+
+    private IEnumerable<Finding> CheckStorage()
+    {
+        foreach (var alarm in survey.Alarms)
+        {
+            yield return FindingCatalog.DcsAlarm.Critical(
+                $"{name} has the alarm {alarm}, and refuses writes",
+                alarm == "NOSPACE" ? "its database has reached its quota" : null,
+                "Remove the cause (for NOSPACE, compact and defragment), then run etcdctl alarm disarm.",
+                _command
+            );
+        }
+
+        if (survey.QuotaUsage > MaxQuotaUsage)
+        {
+            yield return FindingCatalog.DcsQuota.Warning(
+                $"the database of {name} is close to its quota",
+                $"{(int)(survey.QuotaUsage * 100)}% is used",
+                "Compact and defragment it, and turn on automatic compaction.",
+                _command
+            );
+        }
+    }
+
+    private IEnumerable<Finding> CheckProtection()
+    {
+        if (survey.IsOpen)
+        {
+            yield return FindingCatalog.DcsOpen.Warning(
+                $"{name} accepts writes without credentials",
+                evidence: null,
+                $"Turn on access control in {name}. A client that can write there controls the cluster.",
+                _command
+            );
+        }
+
+        if (survey.IsUnencrypted)
+        {
+            yield return FindingCatalog.DcsNoTls.Warning(
+                $"the connections to {name} do not use TLS",
+                evidence: null,
+                $"Give {name} a certificate, and use https in the members' configuration files.",
+                _command
+            );
+        }
+    }
+
+    private static string ListAddresses(IEnumerable<DcsServerState> servers) =>
+        string.Join(", ", servers.Select(server => server.Address));
+}

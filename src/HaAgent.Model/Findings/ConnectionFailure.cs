@@ -1,0 +1,46 @@
+namespace HaAgent.Model.Findings;
+
+/// <summary>Why a connection to PostgreSQL, a REST API or the DCS fails. Contains no part of the error.</summary>
+/// <param name="IsUnreachable">Whether the server has not responded at all.</param>
+public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnreachable = false)
+{
+    private const string Network = "Check the firewall, the network, and the address on which the server listens.";
+    private const string Role = "Check the role on the primary, and postgresql.authentication on this member.";
+
+    /// <summary>The first match wins. The numbers are SQLSTATE codes, which do not depend on the language.</summary>
+    private static readonly (string[] Phrases, ConnectionFailure Failure)[] Known =
+    [
+        (["28P01:", "No password"], new("the password is rejected", Role)),
+        (["pg_hba.conf"], new("pg_hba.conf does not allow it", "Add a rule for this member to postgresql.pg_hba.")),
+        (["42501:"], new("the role lacks the REPLICATION or CONNECT privilege", Role)),
+        (["28000:"], new("the role is missing or may not log in", Role)),
+        (["max_wal_senders"], new("max_wal_senders is reached", "Raise it, or end other replication connections.")),
+        (["53300:"], new("all connections are in use", "End idle sessions, or raise the limit.")),
+        (
+            ["may not execute"],
+            new("the role lacks a privilege", "Grant it EXECUTE on pg_ls_dir, pg_stat_file and pg_read_binary_file.")
+        ),
+        (["DNS lookup", "SRV lookup"], new("the host name is not resolved", "Check the name and DNS.", true)),
+        (["refused"], new("the connection is refused (no server listens, or a firewall rejects it)", Network, true)),
+        (["No route", "is unreachable"], new("there is no route to the host", Network, true)),
+        (["TLS ", "SSL ", "certificate"], new("TLS fails", "Check the certificates and TLS settings on both sides.")),
+        (
+            ["timed out", "timeout", "deadline", "in time", "within"],
+            new("the connection times out (a firewall drops packets, or the host is down or hangs)", Network, true)
+        ),
+    ];
+
+    public static ConnectionFailure Classify(string error) =>
+        Known
+            .Where(known => known.Phrases.Any(phrase => error.Contains(phrase, StringComparison.OrdinalIgnoreCase)))
+            .Select(known => known.Failure)
+            .FirstOrDefault(new ConnectionFailure("the attempt ends with an error", "Check the server's address."));
+
+    /// <summary>Returns a warning that adds the cause of the error to a clause.</summary>
+    public static Finding Report(FindingKind kind, string clause, string? evidence, string error, string command)
+    {
+        ArgumentNullException.ThrowIfNull(kind);
+        var failure = Classify(error);
+        return kind.Warning($"{clause}: {failure.Cause}", evidence, failure.Advice, command) with { Detail = error };
+    }
+}

@@ -1,0 +1,89 @@
+using HaAgent.Model.Server;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Doctor;
+
+/// <summary>Logs in to another server. Each method returns the error, or null if it has found no fault.</summary>
+public sealed class LoginProbe
+{
+    private const string MayExecute = "SELECT pg_catalog.has_function_privilege($1::text, 'EXECUTE')";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+
+    private readonly ServerContext _context;
+
+    internal LoginProbe(ServerContext context) => _context = context;
+
+    /// <summary>Opens a replication connection. Of the hosts of a remote cluster, one must accept it.</summary>
+    public async Task<string?> TryReplicationAsync(Upstream server, bool isStandby)
+    {
+        ArgumentNullException.ThrowIfNull(server);
+        var errors = await Task.WhenAll(
+            WalSource
+                .GetUrls(server)
+                .Select(url => TryAsync(url, isStandby, _context.Connections.CreateReplicationSource, []))
+        );
+        return errors.Any(error => error is null) ? null : errors.FirstOrDefault();
+    }
+
+    /// <summary>Logs in as the rewind user, and checks the privileges that pg_rewind needs.</summary>
+    public Task<string?> TryRewindAsync(Upstream server, bool isStandby)
+    {
+        ArgumentNullException.ThrowIfNull(server);
+        return TryAsync(
+            server.ConnUrl,
+            isStandby,
+            address => _context.Connections.CreateRewindSource(address),
+            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : []
+        );
+    }
+
+    private async Task<string?> TryAsync(
+        string url,
+        bool isStandby,
+        Func<UpstreamAddress, SessionSource> createSource,
+        string[] functions
+    )
+    {
+        if (!UpstreamAddress.TryParse(url, out var address))
+        {
+            return "the conn_url is invalid";
+        }
+
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                createSource(address),
+                _context.Clock,
+                Timeout,
+                CancellationToken.None
+            );
+            foreach (var function in functions)
+            {
+                if (await session.QueryAsync(MayExecute, function) is not [[true]])
+                {
+                    return $"the user may not execute {function}";
+                }
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return (e as PostgresException)?.SqlState switch
+            {
+                PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown => null,
+                PostgresErrorCodes.InvalidAuthorizationSpecification when isStandby && DoRulesDependOnRole() => null,
+                _ => SqlErrors.Describe(e),
+            };
+        }
+    }
+
+    private bool DoRulesDependOnRole() =>
+        !(_context.Configuration.GetHbaLines(isPrimary: true) ?? []).SequenceEqual(
+            _context.Configuration.GetHbaLines(isPrimary: false) ?? []
+        );
+}

@@ -1,0 +1,103 @@
+using System.Text.Json.Nodes;
+using HaAgent.Checks;
+using HaAgent.Configuration.Options;
+using HaAgent.Guarding;
+using HaAgent.Model.Findings;
+using HaAgent.Net;
+
+namespace HaAgent.Doctor;
+
+/// <summary>The checks of a member's settings and of the agent's own state. None of them uses the network.</summary>
+internal static class HostChecks
+{
+    public static IEnumerable<Finding> CheckApi(RestApiOptions api, AdviceCommands commands)
+    {
+        if (LoopbackHost.Matches(api.ListenHost))
+        {
+            yield return FindingCatalog.ApiOpen.Ok("the REST API listens only on loopback");
+            yield break;
+        }
+
+        yield return api.IsProtected
+            ? FindingCatalog.ApiOpen.Ok("the REST API restricts changes")
+            : FindingCatalog.ApiOpen.Warning(
+                "any client of the REST API can switch over, restart or reconfigure the cluster",
+                evidence: null,
+                "Set restapi.authentication, restapi.verify_client or restapi.allowlist, and reload the member.",
+                commands.Reload()
+            );
+        if (api.Tls is null)
+        {
+            yield return FindingCatalog.ApiNoTls.Warning(
+                "the REST API does not use TLS",
+                evidence: null,
+                "Set restapi.certfile and restapi.keyfile, and reload the member.",
+                commands.Reload()
+            );
+        }
+    }
+
+    /// <remarks>The HA loop reports a missing guard and a required watchdog, because they prevent leading.</remarks>
+    public static IEnumerable<Finding> CheckFencing(JsonObject root, bool isGuardOff, string? deviceError)
+    {
+        var watchdog = WatchdogOptions.Read(root);
+        if (isGuardOff && (watchdog.Mode == WatchdogMode.Off || deviceError is not null))
+        {
+            yield return FindingCatalog.GuardOff.Warning(
+                "haagent.guard is off and no watchdog is in use, so a primary stays writable if its agent hangs",
+                evidence: null,
+                "Remove haagent.guard from the configuration, and restart the agent.",
+                AdviceCommands.ShowAgentStatus()
+            );
+        }
+
+        if (root["watchdog"] is not null && watchdog.Mode == WatchdogMode.Automatic && deviceError is not null)
+        {
+            yield return FindingCatalog.WatchdogUnused.Warning(
+                "watchdog.mode is automatic, but the device is unusable",
+                deviceError,
+                "Load a watchdog driver and let the agent's user write to the device, or set watchdog.mode to off.",
+                AdviceCommands.ShowWatchdogDevice(watchdog.Device)
+            );
+        }
+    }
+
+    public static IEnumerable<Finding> CheckRewind(CheckContext context)
+    {
+        if (context.Status.Settings is { UsePgRewind: false, RemoveDataDirectoryOnDivergedTimelines: false })
+        {
+            yield return FindingCatalog.RewindUnusable.Warning(
+                "use_pg_rewind is off, so a former primary that has diverged does not rejoin by itself",
+                evidence: null,
+                "Turn it on.",
+                context.Commands.SetSetting("postgresql.use_pg_rewind", "true")
+            );
+        }
+    }
+
+    public static IEnumerable<Finding> CheckJournal(string? fault)
+    {
+        if (fault is not null)
+        {
+            yield return FindingCatalog.EventJournal.Warning(
+                "the file of the event journal has a fault",
+                evidence: null,
+                "Check the file's disk and permissions. After a corruption, restart the agent to clear this warning.",
+                AdviceCommands.ShowAgentLog()
+            ) with
+            {
+                Detail = fault,
+            };
+        }
+    }
+
+    public static IEnumerable<Finding> CheckDns() =>
+        HostResolver.Shared.Problems.Select(problem =>
+            FindingCatalog.DnsLookup.Warning(
+                problem,
+                evidence: null,
+                "Check the host name and the name servers.",
+                AdviceCommands.ShowNameServers()
+            )
+        );
+}

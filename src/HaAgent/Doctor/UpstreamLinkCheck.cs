@@ -1,0 +1,80 @@
+using System.Net.Sockets;
+using HaAgent.Checks;
+using HaAgent.Core.Node;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Net;
+
+namespace HaAgent.Doctor;
+
+/// <summary>Detects that the packets of a streaming replica are dropped, even if the cluster is idle.</summary>
+/// <remarks>
+/// PostgreSQL reports "streaming" until <c>wal_receiver_timeout</c>, but the kernel retransmits the replica's status
+/// messages long before that. A new connection confirms the fault, so none is opened while the network works.
+/// </remarks>
+internal sealed class UpstreamLinkCheck(TimeProvider clock)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    private Lsn _lastReceived;
+
+    public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
+    {
+        if (
+            context.Status.Postgres.Sql is not SqlReading.Answered { IsStreaming: true } sql
+            || !Uri.TryCreate(context.Status.View?.GetUpstream()?.ConnUrl, UriKind.Absolute, out var url)
+        )
+        {
+            return [];
+        }
+
+        var hasAdvanced = sql.Received != _lastReceived;
+        _lastReceived = sql.Received;
+        if (hasAdvanced || !IsRetransmittingTo(url) || await CanConnectAsync(url))
+        {
+            return [];
+        }
+
+        return
+        [
+            FindingCatalog.NotStreaming.Warning(
+                "the replica is connected, but has stopped receiving WAL",
+                $"its packets to {url.Authority} are not acknowledged",
+                "Check the firewall and the network.",
+                AdviceCommands.ProbeServer(url.OriginalString)
+            ),
+        ];
+    }
+
+    /// <remarks>See Documentation/networking/proc_net_tcp.rst in Linux. The state 01 means "established".</remarks>
+    private static bool IsRetransmittingTo(Uri url)
+    {
+        string[] tables = url.HostNameType == UriHostNameType.IPv4 ? ["tcp"] : ["tcp", "tcp6"];
+        var established = $":{url.Port:X4} 01 ";
+        return tables
+            .Select(name => $"/proc/self/net/{name}")
+            .Where(File.Exists)
+            .SelectMany(File.ReadLines)
+            .Where(line => line.Contains(established, StringComparison.Ordinal))
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Any(fields => (Retransmissions: fields[6], UnansweredProbes: fields[8]) is not ("00000000", "0"));
+    }
+
+    private async Task<bool> CanConnectAsync(Uri url)
+    {
+        try
+        {
+            using var deadline = new CancellationTokenSource(Timeout, clock);
+            await using var stream = await new TcpConnector(Timeout).ConnectAsync(
+                new(url.IdnHost, url.Port),
+                deadline.Token
+            );
+            return true;
+        }
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

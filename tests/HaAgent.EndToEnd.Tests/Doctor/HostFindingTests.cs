@@ -1,0 +1,109 @@
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Doctor;
+
+/// <summary>Causes faults of the network, the logins, a disk and the DCS in a cluster of two hosts.</summary>
+public class HostFindingTests : DoctorTestBase
+{
+    [Theory]
+    [InlineData(TestDcsKind.Etcd)]
+    [InlineData(TestDcsKind.Consul)]
+    public async Task NamesEachCauseFirst(TestDcsKind dcs)
+    {
+        Assert.SkipWhen(await TestNetwork.GetUnavailableReasonAsync() is not null, "This test must create a network.");
+        await using var network = await TestNetwork.CreateAsync(["a", "b"]);
+
+        // Without these timeouts, PostgreSQL never notices that packets are dropped.
+        var parameters = """{"wal_receiver_timeout": 0, "wal_sender_timeout": 0, "wal_receiver_status_interval": 1}""";
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                Dcs = dcs,
+                Network = network,
+                UseWitness = false,
+                VolumeMebibytes = 300,
+                TtlSeconds = 30,
+                LoopWaitSeconds = 2,
+                RetryTimeoutSeconds = 14,
+                DcsOverrides = Json($$"""{"postgresql": {"parameters": {{parameters}} } }"""),
+            }
+        );
+        var replica = Cluster[leader.Name == "a" ? "b" : "a"];
+        var report = await WaitForOnlyProblemsAsync(
+            "dcs_open",
+            "dcs_no_tls",
+            "dcs_no_redundancy",
+            "api_no_tls",
+            "postgres_no_tls"
+        );
+        Assert.Equal("no", report.GetAnswer("security"));
+        Assert.DoesNotMatch("warning (hba_trust|api_open)", $"{report}");
+        if (dcs == TestDcsKind.Consul)
+        {
+            await FollowAdviceAsync(await WaitForCauseAsync("dcs_retry_timeout"), "dcs_retry_timeout", "--force");
+        }
+
+        await WaitForProblemsOfCheckAsync("dcs_retry_timeout", []);
+        await CutOffAsync(network, leader, replica);
+        await BreakLoginsAsync(leader, replica);
+        await FillDiskAsync(leader);
+
+        await Cluster.Dcs.KillAllAsync();
+        await WaitForProblemsAsync($"dcs_(connection|no_quorum) {replica.Name}", @"dcs_(connection|no_quorum) \*");
+    }
+
+    private async Task CutOffAsync(TestNetwork network, TestNode leader, TestNode replica)
+    {
+        await network.IsolateFromHostAsync(replica.Name, leader.Name);
+        await Eventually.HoldsAsync("the replica reports the stall by itself", LongTimeout, async () =>
+            (await replica.Rest.GetAsync("/why")).Body.Contains("are not acknowledged", StringComparison.Ordinal)
+        );
+
+        var report = await AssertCauseAsync("upstream_unreachable", "times out");
+        Assert.Matches("not_streaming", $"{report.Report["problems"]![0]!["symptoms"]}");
+        Assert.True((bool)report.Report["problems"]![1]!["is_about_setup"]!, $"{report}");
+
+        await network.ReconnectAsync(replica.Name);
+        await WaitForOnlyProblemsAsync();
+    }
+
+    private async Task BreakLoginsAsync(TestNode leader, TestNode replica)
+    {
+        await leader.QueryAsync("ALTER ROLE replicator NOREPLICATION");
+        await FollowAdviceAsync(
+            await AssertCauseAsync("replication_login", "lacks the REPLICATION"),
+            "replication_login"
+        );
+        await leader.QueryAsync("ALTER ROLE replicator REPLICATION VALID UNTIL '2000-01-01'");
+        await AssertCauseAsync("replication_login", "the password is rejected");
+        await leader.QueryAsync("ALTER ROLE replicator VALID UNTIL 'infinity'");
+
+        await File.WriteAllLinesAsync(
+            Path.Combine(replica.DataDirectory, "pg_hba.conf"),
+            ["local all all trust", "host all all 127.0.0.1/32 trust", "host all all all trust"],
+            TestContext.Current.CancellationToken
+        );
+        await replica.QueryAsync("SELECT pg_reload_conf()::text");
+        var report = await AssertCauseAsync("failover_login", "pg_hba.conf does not allow it");
+        Assert.Matches(@"hba_trust .*: trust in line 3 \(all\)", $"{report}");
+    }
+
+    private async Task FillDiskAsync(TestNode node)
+    {
+        var file = Path.Combine(node.DataDirectory, "pg_wal", "filler");
+        var size = new DriveInfo(node.RootDirectory).AvailableFreeSpace - (40 << 20);
+        (await CommandRunner.RunAsync("fallocate", ["-l", $"{size}", file], ShortTimeout)).EnsureSuccess();
+        await AssertCauseAsync("disk_space", "is full .* are free; [0-9]+ MB in pg_wal, [0-9]+ MB in tables");
+    }
+
+    private async Task<DoctorResult> AssertCauseAsync(string id, string pattern)
+    {
+        var report = await WaitForCauseAsync(id);
+        TestContext.Current.TestOutputHelper?.WriteLine($"{report}");
+        Assert.Matches(pattern, report.Problems[0]);
+        return report;
+    }
+}
