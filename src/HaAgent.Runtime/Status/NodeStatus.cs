@@ -177,6 +177,9 @@ public sealed record NodeStatus
     /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
     public NodeView? View { get; init; }
 
+    /// <summary>The server from which this member should stream; null if there is none.</summary>
+    public Upstream? Upstream => View?.GetUpstream();
+
     public bool IsPaused => Settings.Pause;
 
     public bool IsLeader(Instant at) => at < LeaderUntil;

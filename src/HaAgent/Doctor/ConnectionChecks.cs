@@ -1,5 +1,4 @@
 using HaAgent.Checks;
-using HaAgent.Core.Node;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
@@ -15,7 +14,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    private readonly Upstream? _upstream = context.Status.View?.GetUpstream();
+    private readonly Upstream? _upstream = context.Status.Upstream;
 
     public async Task<IEnumerable<Finding>> RunAsync()
     {

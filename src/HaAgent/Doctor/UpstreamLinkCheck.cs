@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using HaAgent.Checks;
-using HaAgent.Core.Node;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -23,7 +22,7 @@ internal sealed class UpstreamLinkCheck(TimeProvider clock)
     {
         if (
             context.Status.Postgres.Sql is not SqlReading.Answered { IsStreaming: true } sql
-            || !Uri.TryCreate(context.Status.View?.GetUpstream()?.ConnUrl, UriKind.Absolute, out var url)
+            || !Uri.TryCreate(context.Status.Upstream?.ConnUrl, UriKind.Absolute, out var url)
         )
         {
             return [];

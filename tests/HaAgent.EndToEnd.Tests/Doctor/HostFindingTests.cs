@@ -1,3 +1,4 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;

@@ -8,7 +8,6 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
-using HaAgent.Model.Cluster;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 

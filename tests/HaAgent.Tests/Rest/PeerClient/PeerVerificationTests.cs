@@ -43,7 +43,7 @@ public sealed class PeerVerificationTests : IDisposable
     {
         using var peers = PeerClientFactory.Create(ParseOptions(settings), _log);
         Assert.Empty(await CaptureRequestsAsync(peers, CreateSelfSigned()));
-        Assert.Contains(_log.GetLines(LogLevel.Error), line => line.Contains("Put the CA", StringComparison.Ordinal));
+        Assert.Contains(_log.GetLines(LogLevel.Debug), line => line.Contains("Put the CA", StringComparison.Ordinal));
     }
 
     [Fact]
