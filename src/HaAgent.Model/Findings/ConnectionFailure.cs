@@ -23,7 +23,10 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
         (["DNS lookup", "SRV lookup"], new("the host name is not resolved", "Check the name and DNS.", true)),
         (["refused"], new("the connection is refused (no server listens, or a firewall rejects it)", Network, true)),
         (["No route", "is unreachable"], new("there is no route to the host", Network, true)),
-        (["TLS ", "SSL ", "certificate"], new("TLS fails", "Check the certificates and TLS settings on both sides.")),
+        (
+            ["TLS ", "SSL ", "certificate", "certfile"],
+            new("TLS fails", "Check the certificates and TLS settings on both sides.")
+        ),
         (
             ["timed out", "timeout", "deadline", "in time", "within"],
             new("the connection times out (a firewall drops packets, or the host is down or hangs)", Network, true)

@@ -1,8 +1,10 @@
 using HaAgent.Checks;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Features;
 using HaAgent.Guarding;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.PeerClient;
 using Microsoft.Extensions.DependencyInjection;
@@ -19,7 +21,7 @@ internal sealed class DoctorFeature : IAgentFeature
         var deviceError = WatchdogDevice.FindAccessError(WatchdogOptions.Read(root).Device);
         IEnumerable<Finding> findings =
         [
-            .. HostChecks.CheckApi(RestApiOptions.Read(root), new(check.Local.Scope, check.Local.Name)),
+            .. CheckConfiguredApi(check.Local),
             .. HostChecks.CheckFencing(root, !FencingSchema.IsGuardEnabled.ReadOrDefault(root), deviceError),
             .. CertificateChecks.CheckConfigured(root, TimeProvider.System.GetUtcNow()),
         ];
@@ -46,6 +48,18 @@ internal sealed class DoctorFeature : IAgentFeature
             UsesCredentials = true,
         });
         AddHostChecks(services, agent);
+    }
+
+    private static IEnumerable<Finding> CheckConfiguredApi(LocalConfiguration local)
+    {
+        try
+        {
+            return HostChecks.CheckApi(RestApiOptions.Read(local.Root), new(local.Scope, local.Name));
+        }
+        catch (ConfigurationException)
+        {
+            return []; // The validation of the section reports the error.
+        }
     }
 
     private static void AddHostChecks(IServiceCollection services, FeatureContext agent)

@@ -78,9 +78,9 @@ public class HostFindingTests : DoctorTestBase
             await AssertCauseAsync("replication_login", "lacks the REPLICATION"),
             "replication_login"
         );
-        await leader.QueryAsync("ALTER ROLE replicator REPLICATION VALID UNTIL '2000-01-01'");
+        await leader.QueryAsync("ALTER ROLE replicator REPLICATION PASSWORD 'changed'");
         await AssertCauseAsync("replication_login", "the password is rejected");
-        await leader.QueryAsync("ALTER ROLE replicator VALID UNTIL 'infinity'");
+        await leader.QueryAsync($"ALTER ROLE replicator PASSWORD '{leader.Configuration.ReplicationPassword}'");
 
         await File.WriteAllLinesAsync(
             Path.Combine(replica.DataDirectory, "pg_hba.conf"),
