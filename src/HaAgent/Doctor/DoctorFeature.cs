@@ -25,9 +25,7 @@ internal sealed class DoctorFeature : IAgentFeature
             .. HostChecks.CheckFencing(root, !FencingSchema.IsGuardEnabled.ReadOrDefault(root), deviceError),
             .. CertificateChecks.CheckConfigured(root, TimeProvider.System.GetUtcNow()),
         ];
-        check.Warnings.AddRange(
-            findings.Where(finding => finding.Severity != Severity.Ok).Select(finding => finding.ToString())
-        );
+        check.Findings.AddRange(findings.Where(finding => finding.Severity != Severity.Ok));
         return Task.CompletedTask;
     }
 

@@ -17,6 +17,7 @@ internal sealed class UpstreamLinkCheck(TimeProvider clock)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private Lsn _lastReceived;
+    private bool _isCutOff;
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
     {
@@ -28,9 +29,11 @@ internal sealed class UpstreamLinkCheck(TimeProvider clock)
             return [];
         }
 
-        var hasAdvanced = sql.Received != _lastReceived;
+        // The position is as old as the last HA cycle, so it can advance once more after the fault has begun.
+        var isSuspect = _isCutOff || sql.Received == _lastReceived;
         _lastReceived = sql.Received;
-        if (hasAdvanced || !IsRetransmittingTo(url) || await CanConnectAsync(url))
+        _isCutOff = isSuspect && IsRetransmittingTo(url) && !await CanConnectAsync(url);
+        if (!_isCutOff)
         {
             return [];
         }
