@@ -37,20 +37,19 @@ public class DoctorFaultTests : DoctorTestBase
     {
         await CauseLastingFaultsAsync();
         var result = await WaitForOnlyProblemsAsync(
-            @"warning clock_skew c: the clock is (29|30|31)\S* s ahead of that of [ab]",
-            "warning fencing c: haagent.guard is off and no watchdog",
-            "warning fencing c: watchdog.mode is automatic, but the device is unusable: /dev/missing",
-            "warning api_protection c: any client",
-            @"critical certificates c: \S+/ca.crt \(restapi.cafile\) expired on",
-            "critical replication_login c: the replication login to a as replicator fails: 28P01",
-            "warning replication_login c: the replication login to b as replicator fails: 28P01",
-            "warning rewind [abc]: pg_rewind from [abc] as rewind_user would fail: .* pg_catalog.pg_ls_dir",
-            "warning slots a: the inactive slot forgotten retains [0-9]+ MB",
-            "critical archiving a: archiving fails for 0000",
+            @"warning clock_skew c: the clock is ahead of that of [ab] \(by (29|30|31)",
+            "warning guard_off c: haagent.guard is off and no watchdog",
+            "warning watchdog_unused c: .*/dev/missing",
+            "critical certificate_expired c: the certificate in restapi.cafile has expired",
+            "warning replication_login c: the replication login to a fails: the password is rejected",
+            "warning failover_login c: after a failover to b, .*28P01",
+            "warning rewind_login [abc]: .* pg_catalog.pg_ls_dir",
+            "warning slot_retains_wal a: the inactive physical slot forgotten retains WAL",
+            "critical archive_failing a: archiving fails for 0000",
             "warning pending_restart b: a restart is pending for shared_buffers",
-            @"warning parameter_drift \*: work_mem differs: 8MB on a, c; 77MB on b",
-            @"warning parameter_drift \*: statement_timeout differs: the default on a, c; 1h on b",
-            "warning parameter_drift b: ALTER SYSTEM overrides the configured value of work_mem"
+            @"warning parameter_drift \*: work_mem differs .*8MB on a, c; 77MB on b",
+            @"warning parameter_drift \*: statement_timeout differs .*the default on a, c; 1h on b",
+            "warning parameter_overridden b: the configured work_mem is overridden"
         );
         Assert.Equal(2, result.ExitCode);
 
@@ -59,22 +58,20 @@ public class DoctorFaultTests : DoctorTestBase
         (await Cluster.Ctl.RunAsync(["pause", "--wait"])).EnsureSuccess();
         await B.RunPgCtlAsync("promote");
         await WaitForProblemsAsync(
-            @"(warning|critical) dcs_latency c: a read takes [1-3]\S* s; with ttl 20 s",
-            "critical disk_space b: [0-9]+ MB of 600 MB",
-            @"warning members \*: the cluster is paused",
-            @"critical leader \*: 2 members run a primary: a, b",
-            "critical leader b: the member runs a primary, but the DCS shows a as the leader"
+            @"(warning|critical) dcs_latency c: .*a read takes [1-3]\S* s",
+            "warning disk_space b: .* is full .[0-9]+ MB of 600 MB",
+            @"warning paused \*: the cluster is paused",
+            "critical primary_without_lock b: the member runs as primary without the leader lock"
         );
 
         await C.KillHostAsync();
         await Cluster.Dcs.KillAllAsync();
         result = await WaitForProblemsAsync(
-            @"critical dcs_quorum \*: \w+ (is unreachable|has no quorum)",
-            "critical dcs_latency b: the agent cannot read from",
-            "warning members c: the agent does not respond",
-            "warning reachability a: the REST API of c at .* the connection is refused",
-            "unknown disk_space c: not checked: the agent does not respond",
-            @"critical leader \*: 2 members run a primary: a, b"
+            @"critical dcs_unreachable \*",
+            "warning dcs_(connection|no_quorum) b",
+            "warning member_unreachable c: the agent does not respond",
+            "warning peer_unreachable a: the REST API of c cannot be reached: the connection is refused",
+            @"critical primary_without_lock \*: several members run as primary .a, b"
         );
         Assert.DoesNotContain(result.Findings, line => line.Split(' ') is ["ok", _, "c:", ..]);
     }
@@ -153,7 +150,7 @@ public class DoctorFaultTests : DoctorTestBase
         var overrides = Json(
             $$$"""
             {"haagent": {"guard": false}, "watchdog": {"device": "/dev/missing"},
-             "restapi": {"authentication": null, "cafile": "{{{expired.CaCertificate}}}"}}
+             "restapi": {"cafile": "{{{expired.CaCertificate}}}"}}
             """
         );
         Reload(C, C.Configuration with { ReplicationPassword = "wrong", LocalOverrides = overrides });

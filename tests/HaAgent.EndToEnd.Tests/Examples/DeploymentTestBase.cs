@@ -212,7 +212,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// </summary>
     protected async Task StopClientsAndAssertSafetyAsync()
     {
-        await WaitUntilDoctorFindsNothingAsync();
+        await WaitUntilDoctorFindsNoFaultAsync();
         await WaitUntilReplicatedAsync();
         await Application.StopAsync();
         await _witness!.StopAsync();
@@ -231,14 +231,14 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
         }
     }
 
-    /// <summary>The only true finding in a deployment is that Debian's etcd and Consul have advisories.</summary>
-    private Task<TimeSpan> WaitUntilDoctorFindsNothingAsync() =>
-        Eventually.HoldsAsync("haagentctl doctor finds nothing", Timeout, async () =>
+    /// <summary>A deployment may have warnings about its setup, such as the lack of TLS, but no fault.</summary>
+    private Task<TimeSpan> WaitUntilDoctorFindsNoFaultAsync() =>
+        Eventually.HoldsAsync("haagentctl doctor finds no fault", Timeout, async () =>
         {
-            var json = await Servers.First().RunAsync("haagentctl doctor --format json --skip dcs_version || true");
-            var problems = DoctorResult.Parse(exitCode: 0, json).Problems;
-            TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', problems));
-            return problems.Count == 0;
+            var json = await Servers.First().RunAsync("haagentctl doctor --format json || true");
+            var report = DoctorResult.Parse(exitCode: 0, json);
+            TestContext.Current.TestOutputHelper?.WriteLine($"{report}");
+            return report.Faults.Count == 0 && report.GetAnswer("writes") == "yes";
         });
 
     private void RecordWriteGap(string fault, long since) =>

@@ -114,11 +114,10 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         var findings = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Findings;
 
         Assert.Contains(
-            $"ok members {patroni.Name}: the agent responds, and PostgreSQL runs as",
-            string.Join('\n', findings),
-            StringComparison.Ordinal
+            $"unknown not_checked {patroni.Name}: the member runs Patroni, so only its status is checked",
+            findings
         );
-        Assert.Contains($"unknown disk_space {patroni.Name}: not checked: the member runs Patroni", findings);
-        Assert.Contains($"ok reachability {haAgent.Name}: the REST API of each other member responds", findings);
+        Assert.Contains($"ok dcs_no_quorum {haAgent.Name}", findings.Select(line => line.Split(':')[0]));
+        Assert.DoesNotContain(findings, line => line.Contains("_unreachable", StringComparison.Ordinal));
     }
 }
