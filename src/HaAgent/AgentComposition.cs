@@ -200,7 +200,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             _options,
             Clock
         ));
-        services.AddHostedService(provider => provider.GetRequiredService<CheckRunner>());
+        services.AddHostedService<FindingPublisher>();
         services.AddSingleton<IHostedService>(provider => new FeatureService(
             context,
             provider.GetRequiredService<CheckRunner>().ApplyOptions

@@ -3,6 +3,7 @@ using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -49,6 +50,12 @@ public sealed record NodeView(
 
     /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>
     public PoolerReading? Pooler { get; init; }
+
+    /// <summary>The lasting findings of the checks that run outside the HA loop. No rule reads them.</summary>
+    public IReadOnlyList<Finding> CheckFindings { get; init; } = [];
+
+    /// <summary>The output of the last failed job, until a job of its kind succeeds. No rule reads it.</summary>
+    public string? LastJobError { get; init; }
 
     /// <inheritdoc cref="IConnectionPoolers.CanPause"/>
     public bool CanPausePoolers { get; init; }

@@ -11,7 +11,7 @@ internal static class StalledStartup
     /// <summary>Progress is measured once per <c>loop_wait</c>, and one sample may miss it.</summary>
     private const int MinCycles = 3;
 
-    /// <summary>Returns the problem and what to do about it, or null if the startup is not stalled.</summary>
+    /// <summary>Returns the problem, or null if the startup is not stalled.</summary>
     public static string? Describe(NodeView view)
     {
         if (!view.IsRunning() || view.Sql() is not null || view.Postgres.Startup is not { } startup)
@@ -26,9 +26,6 @@ internal static class StalledStartup
         }
 
         var position = startup.WalSegment is { } segment ? $" at the WAL segment {segment}" : "";
-        var problem = $"PostgreSQL is starting but makes no progress{position}; see the PostgreSQL log";
-        return view.Directory() is { HasStandbySignal: true }
-            ? $"{problem}. If the WAL that it needs was removed, restore that WAL or run haagentctl reinit"
-            : problem;
+        return $"PostgreSQL is starting but makes no progress{position}";
     }
 }

@@ -103,6 +103,8 @@ internal sealed class DoctorCommand : CtlCommand
         if (args.Has(Bundle) || args.Has(Output))
         {
             var time = evidence.Now.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+            // A detail can quote a query or a command's output, which must not leave the site.
+            health = Assessment.Create(evidence.Findings.Select(finding => finding with { Detail = null }), []);
             var bundle = new SupportBundle(collector, evidence);
             await bundle.CollectAsync(
                 context.Settings,

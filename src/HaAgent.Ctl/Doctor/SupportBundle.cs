@@ -168,7 +168,7 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
         {
             AddJson(
                 $"{directory}/diagnosis.json",
-                JsonSerializer.SerializeToNode(diagnosis, DoctorJson.Default.DiagnosisReply)
+                JsonSerializer.SerializeToNode(diagnosis with { Findings = [] }, DoctorJson.Default.DiagnosisReply)
             );
         }
         else

@@ -7,6 +7,7 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Events;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -26,8 +27,7 @@ internal sealed class EventDetector
     private readonly LocalEventWriter _writer;
     private readonly ServerStopTracker _stops;
     private readonly SharedEventDetector _shared;
-    private readonly ProblemReporter _dcsProblems;
-    private readonly ProblemReporter _memberProblems;
+    private readonly ProblemReporter _problems;
     private bool _hasStarted;
     private JobEnded? _endedJob;
     private EventInitiator _jobRule = EventInitiator.Agent;
@@ -45,8 +45,7 @@ internal sealed class EventDetector
         _writer = new LocalEventWriter(sink);
         _stops = new ServerStopTracker(sink, _writer);
         _shared = new SharedEventDetector(sink, scope, new LeaderChangeTracker(_stops, logger));
-        _dcsProblems = new ProblemReporter(sink, _writer, _ => "the DCS is reachable again");
-        _memberProblems = new ProblemReporter(sink, _writer, problem => $"resolved: {problem}");
+        _problems = new ProblemReporter(sink, _writer);
     }
 
     /// <summary>
@@ -55,8 +54,8 @@ internal sealed class EventDetector
     public void OnJobEnded(JobEnded ended) => _endedJob = ended;
 
     /// <summary>Examines one iteration of the HA loop, before its decision is executed.</summary>
-    /// <param name="problem">The value of <see cref="HaAgent.Runtime.Status.NodeStatus.Problem"/>.</param>
-    public void Update(NodeView view, RuleDecision result, string? problem)
+    /// <param name="findings">The findings that this member reports, each cause before its symptoms.</param>
+    public void Update(NodeView view, RuleDecision result, IEnumerable<Finding> findings)
     {
         if (!_hasStarted)
         {
@@ -72,8 +71,7 @@ internal sealed class EventDetector
             ReportJob(view, ended);
         }
 
-        _dcsProblems.Update(view, view.IsDcsUnavailable() ? "the DCS is unreachable from this member" : null);
-        _memberProblems.Update(view, problem);
+        _problems.Update(view, findings.Where(finding => finding.IsFault));
         ReportStalledSyncStandbys(view);
         _stops.Update(view, result);
         _shared.Update(view, result);
@@ -191,7 +189,7 @@ internal sealed class EventDetector
                 _writer.Write(view, EventKinds.Rewind, message, _jobRule);
                 break;
             case (JobSpec.Rewind rewind, not JobResult.Rewound { Outcome: RewindOutcome.NotNeeded }):
-                var failure = $"pg_rewind from {rewind.Leader.Name} did not succeed; see the member's log";
+                var failure = $"pg_rewind from {rewind.Leader.Name} failed: {FailureCause.Classify(view.LastJobError)}";
                 _writer.WriteFailure(view, EventKinds.Rewind, failure, _jobRule);
                 break;
             case (
@@ -213,7 +211,7 @@ internal sealed class EventDetector
                 _writer.WriteFailure(
                     view,
                     EventKinds.Reinit,
-                    "the reinitialization failed; see the member's log",
+                    $"the reinitialization failed: {FailureCause.Classify(view.LastJobError)}",
                     _jobRule
                 );
                 break;

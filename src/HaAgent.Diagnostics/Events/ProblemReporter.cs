@@ -1,5 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Model.Events;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Diagnostics.Events;
@@ -8,82 +9,73 @@ namespace HaAgent.Diagnostics.Events;
 /// Reports when problems begin and end. A momentary problem causes no event, and one that comes and goes causes one
 /// pair of events. Each event has the time of the change, although it is recorded later.
 /// </summary>
-/// <param name="describeEnd">Returns the message for the end of a problem.</param>
-internal sealed class ProblemReporter(IEventSink sink, LocalEventWriter writer, Func<string, string> describeEnd)
+internal sealed class ProblemReporter(IEventSink sink, LocalEventWriter writer)
 {
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
 
     /// <summary>A problem that returns within this time has not ended.</summary>
     private static readonly TimeSpan MinAbsence = TimeSpan.FromSeconds(15);
 
-    /// <summary>The problems that have not ended, by their text without numbers.</summary>
-    private readonly Dictionary<string, Occurrence> _open = [];
+    /// <summary>The problems that have not ended, by their ID, their member, and their cause without numbers.</summary>
+    private readonly OrderedDictionary<(string, string?, string), Occurrence> _open = [];
+    private List<Occurrence> _current = [];
 
-    private Occurrence? _current;
-    private Occurrence? _lastReported;
-
-    /// <param name="problem">The problem in this iteration; null if there is none.</param>
-    public void Update(NodeView view, string? problem)
+    public void Update(NodeView view, IEnumerable<Finding> faults)
     {
-        // The problem of the previous iteration has been published until now.
-        Extend(view, _current);
-        _current = null;
-        if (problem is not null)
+        // The problems of the previous iteration have been published until now.
+        var previous = _current;
+        _current = [.. faults.Select(fault => Open(fault, view.At))];
+        foreach (var occurrence in previous.Concat(_current))
         {
-            var key = LocalEventWriter.RemoveNumbers(problem);
-            _current = _open.GetValueOrDefault(key) ?? new Occurrence(view.At);
-            _current.Text = problem;
-            _open[key] = _current;
-            Extend(view, _current);
-        }
-
-        foreach (var (key, occurrence) in _open)
-        {
-            if (view.At >= occurrence.Until + MinAbsence)
+            occurrence.Until = view.At;
+            if (!occurrence.IsReported && view.At >= occurrence.Since + MinDuration)
             {
-                _open.Remove(key);
+                occurrence.IsReported = true;
+                Record(view, EventKinds.Problem, occurrence.Finding.Describe(), occurrence.Finding, occurrence.Since);
             }
         }
 
-        // A member shows only its most important problem, so one that another has replaced may not be resolved.
-        if (_lastReported is { } last && _open.Count == 0)
+        foreach (var (key, ended) in _open.Where(pair => view.At >= pair.Value.Until + MinAbsence).ToList())
         {
-            _lastReported = null;
-            Record(view, EventKinds.ProblemResolved, describeEnd(last.Text), last.Until);
+            _open.Remove(key);
+            if (ended.IsReported)
+            {
+                var outcome = view.Settings.SilencedFindings.Contains(ended.Finding.Id) ? "silenced" : "resolved";
+                Record(
+                    view,
+                    EventKinds.ProblemResolved,
+                    $"{outcome}: {ended.Finding.Cause}",
+                    ended.Finding,
+                    ended.Until
+                );
+            }
         }
     }
 
-    private void Extend(NodeView view, Occurrence? occurrence)
+    private Occurrence Open(Finding fault, Instant now)
     {
-        if (occurrence is null)
-        {
-            return;
-        }
-
-        occurrence.Until = view.At;
-        if (!occurrence.IsReported && view.At >= occurrence.Since + MinDuration)
-        {
-            occurrence.IsReported = true;
-            Record(view, EventKinds.Problem, occurrence.Text, occurrence.Since);
-        }
-
-        _lastReported = occurrence.IsReported ? occurrence : _lastReported;
+        var key = (fault.Id, fault.Member, LocalEventWriter.RemoveNumbers(fault.Cause));
+        _open.TryAdd(key, new Occurrence(fault, now));
+        _open[key].Finding = fault;
+        return _open[key];
     }
 
-    private void Record(NodeView view, string kind, string message, Instant at)
-    {
-        var entry = writer.Create(view, kind, message);
-        sink.Record(entry with { Time = view.Utc - (view.At - at), Warning = kind == EventKinds.Problem });
-    }
+    private void Record(NodeView view, string kind, string message, Finding finding, Instant at) =>
+        sink.Record(
+            writer.Create(view, kind, $"{message} [{finding.Id}]") with
+            {
+                Time = view.Utc - (view.At - at),
+                Member = finding.Member ?? view.Self.Value,
+                Warning = kind == EventKinds.Problem,
+                Finding = finding,
+            }
+        );
 
-    private sealed class Occurrence(Instant since)
+    private sealed class Occurrence(Finding finding, Instant since)
     {
+        public Finding Finding { get; set; } = finding;
         public Instant Since { get; } = since;
-
         public Instant Until { get; set; }
-
-        public string Text { get; set; } = "";
-
         public bool IsReported { get; set; }
     }
 }

@@ -89,6 +89,16 @@ public static class ClusterFindings
             );
         }
 
+        foreach (var slot in survey.Cluster.RecreatedSlots.Slots)
+        {
+            yield return FindingCatalog.SlotRecreated.Critical(
+                $"the logical slot {slot.Name} had to be recreated, so its consumer may have missed changes",
+                $"on {slot.Member} at {slot.At}",
+                "Resynchronize the consumer, and then acknowledge the loss.",
+                commands.AcknowledgeSlot(slot.Name)
+            );
+        }
+
         foreach (var name in survey.FindMissingMembers())
         {
             var finding = FindingCatalog.MemberMissing.Warning(

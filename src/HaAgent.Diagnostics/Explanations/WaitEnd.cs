@@ -1,4 +1,4 @@
-using HaAgent.Model.Values;
+using HaAgent.Model.Findings;
 
 namespace HaAgent.Diagnostics.Explanations;
 
@@ -21,15 +21,7 @@ internal abstract record WaitEnd
     /// <summary>Unless the cause ends by itself, an operator must decide.</summary>
     /// <param name="Situation">The heading in docs/reference/rules.md.</param>
     /// <param name="Why">Why no automatic action is safe.</param>
-    /// <param name="Advice">The text that precedes the command.</param>
-    /// <param name="Command">The command, with the placeholders <c>CLUSTER</c> and <c>MEMBER</c>.</param>
-    public sealed record Operator(string Situation, string Why, string Advice, string Command) : WaitEnd
-    {
-        /// <summary>Returns the advice and the command for <c>haagentctl list</c>.</summary>
-        public string Describe(string scope, NodeName member) =>
-            $"{Advice}: "
-            + Command
-                .Replace("MEMBER", member.Value, StringComparison.Ordinal)
-                .Replace("CLUSTER", scope, StringComparison.Ordinal);
-    }
+    /// <param name="Advice">A sentence that introduces the command.</param>
+    public sealed record Operator(string Situation, string Why, string Advice, Func<AdviceCommands, string> GetCommand)
+        : WaitEnd;
 }

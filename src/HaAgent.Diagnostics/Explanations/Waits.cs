@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Findings;
 using static HaAgent.Core.Reasons.ReasonId;
 
 namespace HaAgent.Diagnostics.Explanations;
@@ -11,57 +12,57 @@ internal static class Waits
     public static readonly WaitEnd.Operator Pause = new(
         "The cluster is paused",
         "A pause gives the operator control of PostgreSQL, and the agents do not know what is being done",
-        "when the maintenance is finished, run",
-        "haagentctl resume CLUSTER"
+        "Resume the cluster when the maintenance is finished.",
+        commands => commands.Resume()
     );
 
     public static readonly WaitEnd.Operator MissingCommits = new(
         "No remaining member is known to have enough WAL",
         "A promotion could lose more acknowledged commits than the settings allow, and a member that is down may still have them",
-        "start a member that has the missing WAL, or accept the loss with",
-        "haagentctl failover CLUSTER --candidate MEMBER"
+        "Start a member that has the missing WAL, or accept the loss and fail over.",
+        commands => commands.Failover()
     );
 
     public static readonly WaitEnd.Operator FaultyPrimary = new(
         "The primary has a fault, and no failover is allowed",
         "A restart does not repair a disk, and each other member has a fault too or may lack too many commits; or unwritable_timeout is off",
-        "remove the fault, or accept the possible loss of commits with",
-        "haagentctl failover CLUSTER --candidate MEMBER"
+        "Remove the fault, or accept the possible loss of commits and fail over.",
+        commands => commands.Failover()
     );
 
     public static readonly WaitEnd.Operator UnfencedPrimary = new(
         "The previous primary runs without its agent and lease guard",
         "Nothing is left on that host to stop the server, and it is a primary or does not report its role, so a promotion could create a second primary",
-        "on the previous primary's host, stop PostgreSQL or run",
-        "systemctl start haagent"
+        "On the previous primary's host, stop PostgreSQL or start the agent.",
+        _ => AdviceCommands.StartAgent()
     );
 
     public static readonly WaitEnd.Operator UnlistedInFailsafe = new(
         "The remaining members are not listed in /failsafe",
         "The previous leader may still accept writes in failsafe mode, which depends only on the listed members",
-        "if its PostgreSQL is certainly stopped, run this command, adapted to your namespace and DCS",
-        "etcdctl put /service/CLUSTER/failsafe '{}'"
+        "If its PostgreSQL is certainly stopped, empty that key. Adapt the command to your namespace and DCS.",
+        commands => commands.ClearFailsafeKey()
     );
 
     public static readonly WaitEnd.Operator ExcludedBySettings = new(
         "The settings forbid the remaining members to lead",
         "The agent must not override nofailover, a required watchdog, or a safety setting that it cannot apply",
-        "to let this member lead, change its settings and run",
-        "haagentctl reload CLUSTER MEMBER"
+        "To let this member lead, change its settings and reload it.",
+        commands => commands.Reload()
     );
 
     public static readonly WaitEnd.Operator UnusableData = new(
         "A member's data cannot be used or repaired",
         "The directory may hold the only copy of some commits, or the settings forbid its removal; the other members are not affected",
-        "to discard this data, run",
-        "haagentctl reinit CLUSTER MEMBER"
+        "If this member's data is not needed, discard it.",
+        commands => commands.Reinit(fromLeader: false)
     );
 
     public static readonly WaitEnd.Operator StrictMode = new(
         "Strict synchronous mode has no standby",
         "A commit would exist on one server only, which synchronous_mode_strict forbids. If only the primary is cut off from the standbys, stopping its agent lets them take over",
-        "start a standby, or allow unreplicated commits with",
-        "haagentctl edit-config CLUSTER -s synchronous_mode_strict=false"
+        "Start a standby, or allow unreplicated commits.",
+        commands => commands.SetSetting("synchronous_mode_strict", "false")
     );
 
     /// <summary>All waits that need an operator. In the last one, the commits wait rather than a rule.</summary>

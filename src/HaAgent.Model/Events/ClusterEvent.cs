@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
@@ -33,6 +34,9 @@ public sealed record ClusterEvent
 
     /// <summary>Whether the event is a failure or the result of one.</summary>
     public bool Warning { get; init; }
+
+    /// <summary>The finding whose beginning or end this event reports; else null.</summary>
+    public Finding? Finding { get; init; }
 
     /// <summary>The leader before a leader change; null for other events, or if it is unknown.</summary>
     public string? PreviousLeader { get; init; }
@@ -69,6 +73,7 @@ public sealed record ClusterEvent
             Kind = Limit(Kind),
             Message = Limit(Message, MaxMessageLength),
             Initiator = Initiator.ToPrintable(),
+            Finding = Finding?.ToPrintable(),
             Reason = Limit(Reason, MaxMessageLength),
             PreviousLeader = Limit(PreviousLeader),
             Election = Limit(Election, MaxMessageLength),

@@ -13,6 +13,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowAgentStatus() => "systemctl status haagent";
 
+    public static string ShowKernelLog() => "journalctl -k -n 100";
+
     public static string ShowClock() => "timedatectl status";
 
     public static string ShowPoolerStatus() => "systemctl status pgbouncer haagent-pgbouncer";
@@ -76,6 +78,10 @@ public sealed class AdviceCommands(string scope, NodeName member)
         fromLeader ? Ctl("reinit", member.Value, "--from-leader") : Ctl("reinit", member.Value);
 
     public string Failover() => Ctl("failover", "--candidate", member.Value);
+
+    public string AcknowledgeSlot(string slot) => Ctl("acknowledge-slot", slot);
+
+    public string ClearFailsafeKey() => $"etcdctl put {ShellArguments.Quote($"/service/{scope}/failsafe")} '{{}}'";
 
     public string EditConfig() => Ctl("edit-config");
 

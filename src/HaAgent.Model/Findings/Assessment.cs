@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Model.Findings;
 
@@ -16,7 +15,6 @@ public sealed record Assessment(
     ImmutableArray<Finding> Passed
 )
 {
-    private const int MaxTextLength = 1000;
     private const int MaxCausesInAnswer = 2;
 
     /// <summary>The worst severity that is not silenced. It is OK only if each question has been examined.</summary>
@@ -31,7 +29,7 @@ public sealed record Assessment(
     {
         var all = findings
             .Select(finding =>
-                Clean(finding) with
+                finding.ToPrintable() with
                 {
                     IsSilenced = finding.IsSilenced || silencedIds.Contains(finding.Id),
                 }
@@ -103,23 +101,6 @@ public sealed record Assessment(
             Severity.Warning => finding.Kind.Has(FindingTraits.Decisive),
             _ => false,
         };
-
-    private static Finding Clean(Finding finding)
-    {
-        return finding with
-        {
-            Id = PrintableText.Excerpt(finding.Id),
-            Cause = CleanText(finding.Cause) ?? "",
-            Member = CleanText(finding.Member),
-            Evidence = CleanText(finding.Evidence),
-            Detail = CleanText(finding.Detail),
-            Advice = CleanText(finding.Advice),
-            Command = finding.Command is { } command ? PrintableText.Escape(command) : null,
-        };
-
-        static string? CleanText(string? text) =>
-            text is null ? null : PrintableText.Excerpt(SecretMask.MaskCredentials(text), MaxTextLength);
-    }
 }
 
 /// <summary>The answer to one question.</summary>

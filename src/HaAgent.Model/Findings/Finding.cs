@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Findings;
 
@@ -35,16 +37,41 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     public string Docs => $"docs/reference/findings.md#{Id}";
 
     [JsonIgnore]
-    public FindingKind Kind => FindingCatalog.Find(Id) ?? new FindingKind(Id, Question, FindingTraits.None, []);
+    public FindingKind Kind => FindingCatalog.Find(Id) ?? new FindingKind(Id, Question, FindingTraits.None);
 
     /// <summary>Whether something has failed, as opposed to a weakness of the setup.</summary>
     public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);
+
+    /// <summary>Attributes the finding to the member that has found it, unless it concerns the whole cluster.</summary>
+    public Finding From(NodeName member) =>
+        this with
+        {
+            Member = Kind.Has(FindingTraits.Shared) ? null : Member ?? member.Value,
+        };
 
     /// <summary>Adapts a fault that stops writes on the leader. On another member it endangers a failover.</summary>
     public Finding ForRole(bool isLeader)
     {
         var severity = Severity == Severity.Critical ? Severity.Warning : Severity;
         return isLeader ? this : this with { Question = Question.Failover, Severity = severity };
+    }
+
+    /// <summary>Returns a copy without control characters and without text in the form of a credential.</summary>
+    public Finding ToPrintable()
+    {
+        return this with
+        {
+            Id = PrintableText.Excerpt(Id),
+            Cause = CleanText(Cause) ?? "",
+            Member = CleanText(Member),
+            Evidence = CleanText(Evidence),
+            Detail = CleanText(Detail),
+            Advice = CleanText(Advice),
+            Command = Command is { } command ? PrintableText.Escape(command) : null,
+        };
+
+        static string? CleanText(string? text) =>
+            text is null ? null : PrintableText.Excerpt(SecretMask.MaskCredentials(text), maxLength: 1000);
     }
 
     /// <summary>Returns the cause, the evidence and the detail as one clause.</summary>

@@ -45,12 +45,14 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
 
     private static bool IsSetupWarning(Finding finding) => finding is { Severity: Severity.Warning, IsFault: false };
 
-    /// <remarks>The recursion ends, because the catalog has no cycle.</remarks>
+    /// <remarks>The recursion ends, because the links have no cycle.</remarks>
     private static Finding FindRoot(Finding symptom, ImmutableArray<Finding> findings) =>
         findings.FirstOrDefault(cause => Explains(cause, symptom)) is { } cause ? FindRoot(cause, findings) : symptom;
 
     private static bool Explains(Finding cause, Finding symptom) =>
-        cause.Severity >= Severity.Warning && cause.Kind.Explains.Contains(symptom.Id) && ShareMember(cause, symptom);
+        cause.Severity >= Severity.Warning
+        && CauseLinks.GetSymptoms(cause.Kind).Contains(symptom.Kind)
+        && ShareMember(cause, symptom);
 
     private static bool ShareMember(Finding cause, Finding symptom) =>
         cause.Member is null

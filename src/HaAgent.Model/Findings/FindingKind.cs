@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
-
 namespace HaAgent.Model.Findings;
 
 /// <summary>An entry of the <see cref="FindingCatalog"/>. <see cref="Finding"/> describes the arguments.</summary>
-/// <param name="Explains">The IDs of the findings that are direct symptoms of this one.</param>
-public sealed record FindingKind(string Id, Question Question, FindingTraits Traits, ImmutableArray<string> Explains)
+public sealed record FindingKind(string Id, Question Question, FindingTraits Traits)
 {
     public bool Has(FindingTraits trait) => Traits.HasFlag(trait);
 
@@ -46,4 +43,7 @@ public enum FindingTraits
 
     /// <summary>The finding concerns the whole cluster, whichever member reports it.</summary>
     Shared = 8,
+
+    /// <summary><c>haagentctl list</c> shows it in its own form, so the member key does not repeat it.</summary>
+    InTable = 16,
 }

@@ -20,6 +20,7 @@ public static class ClusterSchema
         ScriptSchema.Section,
         ScriptSchema.LocalSection,
         TagSchema.Section,
+        SilenceSchema.Section,
     ];
 
     /// <summary>The schema of the document in the DCS, and of <c>bootstrap.dcs</c>.</summary>

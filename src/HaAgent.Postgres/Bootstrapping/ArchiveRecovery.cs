@@ -139,6 +139,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
         if (ToolMessages.IsRecoveryPaused(line))
         {
             _isPaused = true;
+            context.PausedBootstrap = PostmasterPidFile.TryRead(context.DataDirectory);
             PgLog.RecoveryPaused(context.Log, context.DataDirectory);
         }
     }

@@ -22,6 +22,8 @@ public sealed class PostgresDoctor
 
     public ServerAccessChecks Access => new(_context);
 
+    public LogChecks Log => new(_context);
+
     public DiskChecks Disks => field ??= new(_context);
 
     public ServerChecker Checker => new(_context);

@@ -186,7 +186,7 @@ internal static class SettingChecks
 
     /// <summary>Returns a warning whose command corrects a parameter where it was set.</summary>
     /// <param name="value">The correct value, which may be a list; null to remove the assignment.</param>
-    private static Finding Report(
+    public static Finding Report(
         FindingKind kind,
         string cause,
         CheckedMember member,
@@ -196,7 +196,8 @@ internal static class SettingChecks
     )
     {
         const string Advice = "Undo the setting, unless it is intended.";
-        if (file.EndsWith(AutoConf, StringComparison.Ordinal))
+        var isAutoConf = file.EndsWith(AutoConf, StringComparison.Ordinal);
+        if (isAutoConf && !member.IsDown)
         {
             var change = value is null
                 ? $"RESET {name}"
@@ -205,7 +206,7 @@ internal static class SettingChecks
             return kind.Warning(cause, "set by ALTER SYSTEM", Advice, command);
         }
 
-        if (member.Configuration.IsDynamicParameter(name))
+        if (!isAutoConf && member.Configuration.IsDynamicParameter(name))
         {
             var command = member.Commands.SetParameter(name, value ?? "null");
             return kind.Warning(cause, "set in the dynamic configuration", Advice, command);
@@ -214,7 +215,7 @@ internal static class SettingChecks
         var isFromAgent = member.Parameters.ContainsKey(name) || member.Configuration.RecoveryConf.ContainsKey(name);
         return kind.Warning(
             cause,
-            $"set in {(isFromAgent ? "the agent's configuration" : Path.GetFileName(file))}",
+            $"set in {(isFromAgent && !isAutoConf ? "the agent's configuration" : Path.GetFileName(file))}",
             "Correct the setting there, unless it is intended. Then reload the member.",
             member.Commands.Reload()
         );

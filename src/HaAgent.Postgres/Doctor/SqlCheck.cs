@@ -28,6 +28,9 @@ public sealed record CheckedMember(AdviceCommands Commands, PostgresEffectiveCon
 {
     public bool NoFailover { get; init; }
 
+    /// <summary>Whether the server is down, so that no statement can be advised.</summary>
+    public bool IsDown { get; init; }
+
     public bool IsInStandbyCluster { get; init; }
 
     public IEnumerable<Member> Members { get; init; } = [];

@@ -8,14 +8,15 @@ internal sealed class LogTail
 {
     internal const int MaxTailBytes = 16 * 1024;
 
-    private readonly string _path;
-    private readonly long _startOffset;
+    private long _startOffset;
 
-    private LogTail(string path, long startOffset)
+    public LogTail(string path, long startOffset)
     {
-        _path = path;
+        Path = path;
         _startOffset = startOffset;
     }
+
+    public string Path { get; }
 
     /// <summary>Calls <see cref="PrepareFile"/>, and records the current end of the file.</summary>
     public static LogTail Begin(string path)
@@ -44,12 +45,17 @@ internal sealed class LogTail
     /// </summary>
     public static string ReadEnd(string path) => OwnedFile.IsOwnedRegularFile(path) ? new LogTail(path, 0).Read() : "";
 
-    public string Read()
+    /// <summary>Like <see cref="ReadEnd"/>, but omits what an earlier call has returned.</summary>
+    public string ReadNext() => OwnedFile.IsOwnedRegularFile(Path) ? Read(advances: true) : "";
+
+    public string Read() => Read(advances: false);
+
+    private string Read(bool advances)
     {
         try
         {
             using var file = new FileStream(
-                _path,
+                Path,
                 FileMode.Open,
                 FileAccess.Read,
                 FileShare.ReadWrite | FileShare.Delete
@@ -59,7 +65,9 @@ internal sealed class LogTail
             var start = _startOffset <= file.Length ? _startOffset : 0;
             file.Position = Math.Max(start, file.Length - MaxTailBytes);
             using var reader = new StreamReader(file, Encoding.UTF8);
-            return reader.ReadToEnd().Trim();
+            var text = reader.ReadToEnd().Trim();
+            _startOffset = advances ? file.Position : _startOffset;
+            return text;
         }
         catch (FileNotFoundException)
         {

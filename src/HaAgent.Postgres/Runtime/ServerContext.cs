@@ -210,6 +210,9 @@ internal sealed class ServerContext : IDisposable
             .Select(line => line.Split(' ', 2) is ["stderr", var path] ? Path.Combine(DataDirectory, path) : null)
             .FirstOrDefault(path => path is not null);
 
+    /// <summary>The last postmaster that paused at the recovery target of a custom bootstrap, or null.</summary>
+    public PostmasterPidFile? PausedBootstrap { get; set; }
+
     /// <summary>Reads the assignments of the configuration files, in the order in which they take effect.</summary>
     public List<ConfSetting> ReadConfFiles() =>
         [

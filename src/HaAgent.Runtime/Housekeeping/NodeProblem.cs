@@ -1,4 +1,4 @@
-using System.Globalization;
+using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
@@ -10,98 +10,181 @@ using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
-using HaAgent.Runtime.Slots;
+using static HaAgent.Model.Findings.FindingCatalog;
 
 namespace HaAgent.Runtime.Housekeeping;
 
-/// <summary>
-/// Describes a problem that this node has not been able to fix itself. The text is published in the member record and
-/// shown by <c>haagentctl list</c>.
-/// </summary>
-/// <remarks>
-/// The member record is readable without authentication, and the output of an external command may contain a password.
-/// The text therefore never quotes such output. Instead, it refers to the member's log.
-/// </remarks>
+/// <summary>Finds the problems that follow from the view of the HA loop. The functions are pure.</summary>
 internal static class NodeProblem
 {
-    private const string SeeLog = "see the member's log";
+    private const int MaxDescribedCauses = 3;
+    private const string RetryAdvice = "Remove the cause. The agent keeps trying.";
 
     /// <summary>Until an election has lasted this long, it is no problem that this member cannot win it.</summary>
     private static readonly TimeSpan NormalElectionTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
-    /// <remarks>Unarchived WAL and unused slots are always added, because a repair or a delay can lose them.</remarks>
-    public static string? Describe(NodeView view)
+    public static ImmutableArray<Finding> Find(NodeView view)
     {
-        string?[] problems = [FindMostImportant(view), FindArchivingProblem(view), FindUnusedSlots(view)];
-        return string.Join(". Also, ", problems.OfType<string>()) is { Length: > 0 } text ? text : null;
+        var commands = new AdviceCommands(view.Scope, view.Self);
+        IEnumerable<Finding?> findings =
+        [
+            FindDataSafetyProblem(view)
+                ?? FindWriteFault(view)
+                ?? FindDelayedPromotion(view, commands)
+                ?? FindRepairProblem(view)
+                ?? FindServerProblem(view, commands)
+                ?? FindPauseProblem(view),
+            FindSyncProblem(view, commands),
+            FindUnusedSlots(view, commands),
+            FindLogicalSlotProblem(view, commands),
+            .. FindAgentProblems(view, commands),
+        ];
+        return [.. findings.OfType<Finding>().Select(finding => finding.From(view.Self))];
     }
 
-    private static string? FindMostImportant(NodeView view) =>
-        FindDataSafetyProblem(view)
-        ?? FindDnsProblem(view)
-        ?? FindWriteFault(view)
-        ?? PromotionDeadline.DescribeProblem(view)
-        ?? FindRepairProblem(view)
-        ?? FindServerProblem(view)
-        ?? FindPauseProblem(view)
-        ?? FindLogicalSlotProblem(view)
-        ?? FindMarginProblem(view);
+    /// <summary>Returns what this member reports in its metrics and events, each cause before its symptoms.</summary>
+    public static ImmutableArray<Finding> GetReported(NodeView view) =>
+        [.. GroupReported(view).SelectMany(problem => problem.Findings)];
 
-    /// <summary>
-    /// Returns the warning about the renewal margin, but only while short timing is in force. With a longer <c>ttl</c>,
-    /// a restart of the DCS should not cause an alert, so the warning is only logged.
-    /// </summary>
-    private static string? FindMarginProblem(NodeView view) =>
-        view.State.Dcs.ShortTiming.IsActive ? view.State.Housekeeping.MarginProblem : null;
+    private static ImmutableArray<FindingGroup> GroupReported(NodeView view) =>
+        FindingGroup.Create([
+            .. from finding in Find(view).Concat(view.CheckFindings)
+            where !view.Settings.SilencedFindings.Contains(finding.Id)
+            orderby FindingGroup.GetRank(finding)
+            select finding.ToPrintable() with
+            {
+                Detail = null,
+            },
+        ]);
 
-    private static string? FindDnsProblem(NodeView view) =>
-        view.Dcs is DcsReading.Unavailable { Failure: DcsFailure.NameResolution }
-            ? $"the DCS is unreachable, and the DNS lookup of its host name fails; {SeeLog}"
-            : null;
+    /// <summary>Returns the text of the member key that <c>haagentctl list</c> shows; null without a fault.</summary>
+    /// <remarks>It omits the evidence, because each change of the text is a write to the DCS.</remarks>
+    public static string? Describe(NodeView view)
+    {
+        var causes =
+            from cause in GroupReported(view).SelectMany(problem => problem.Causes)
+            where cause.IsFault && !cause.Kind.Has(FindingTraits.InTable)
+            let subject = cause.Member is null || cause.Member == view.Self.Value ? "" : $"member {cause.Member}: "
+            select $"{subject}{cause.Cause} [{cause.Id}]. {cause.Advice} Command: {cause.Command}";
+        return string.Join(" ; also: ", causes.Take(MaxDescribedCauses)) is { Length: > 0 } text ? text : null;
+    }
 
-    private static string? FindDataSafetyProblem(NodeView view)
+    private static IEnumerable<Finding> FindAgentProblems(NodeView view, AdviceCommands commands)
+    {
+        if (view.IsDcsUnavailable())
+        {
+            var cause = view.Dcs is DcsReading.Unavailable { Failure: DcsFailure.NameResolution }
+                ? "the DCS is unreachable, and the DNS lookup of its host name fails"
+                : "the DCS is unreachable from this member";
+            yield return DcsUnreachable.Warning(cause, null, "Check the DCS and the network.", commands.Doctor());
+        }
+
+        if (view.Postgres.UnarchivedWalFiles is > 0 and var count)
+        {
+            yield return ArchiveIncomplete.Critical(
+                $"{count} WAL file(s) from its time as primary are not archived yet",
+                evidence: null,
+                "Fix archive_command or its destination. The agent keeps trying.",
+                AdviceCommands.ShowAgentLog()
+            );
+        }
+
+        // With a longer ttl, a restart of the DCS should not cause an alert, so the warning is only logged.
+        if (view.State.Dcs.ShortTiming.IsActive && view.State.Housekeeping.MarginProblem is { } margin)
+        {
+            yield return TimingMargin.Warning(margin, null, "Reduce the load, or raise ttl.", commands.EditConfig());
+        }
+
+        if (view.HasGuardFailedToStart())
+        {
+            const string Cause = "the lease guard is not running, so this member cannot be the leader";
+            yield return GuardMissing.Critical(Cause, null, RetryAdvice, AdviceCommands.ShowAgentLog());
+        }
+
+        if (
+            view.HasLease()
+            && view.State.Dcs.ShortTiming.BlockingMember is { IsNone: false }
+            && TimingStatus.DescribeObstacle(view) is { } obstacle
+        )
+        {
+            const string Cause = "the configured short timing is not in force";
+            yield return TimingBlocked.Warning(Cause, obstacle, "Migrate all members to HaAgent.", commands.Version());
+        }
+
+        foreach (var setting in view.Settings.InvalidSettings)
+        {
+            var cause = $"the dynamic setting {setting.Key} is invalid";
+            yield return SettingInvalid.Warning(cause, null, "Correct it.", commands.EditConfig()) with
+            {
+                Detail = setting.Message,
+            };
+        }
+    }
+
+    private static Finding? FindDataSafetyProblem(NodeView view)
     {
         if (view.State.Data.Record.HasNewerHistory || (view.HasDiverged() && view.HasNewerHistory()))
         {
-            return "the local history may be newer than the leader's, so it is neither rewound nor removed; "
-                + $"decide which history to keep (docs/operate/restore.md); {Advise(view, Waits.UnusableData)}";
+            const string Cause =
+                "the local history may be newer than the leader's, so it is neither rewound nor removed; "
+                + "decide which history to keep (docs/operate/restore.md)";
+            return AskOperator(view, NewerHistory, Cause, Waits.UnusableData, view.Self);
         }
 
-        if (view.IsLeaderless() && view.IsReplica() && !view.IsPaused() && FindElectionBlocker(view) is { } reason)
-        {
-            return reason;
-        }
-
-        return view.HasLease() && view.State.Replication.Distrusted.Problem is { } problem
-            ? $"{problem}; that name cannot be a synchronous standby"
-            : null;
+        // A restored backup is in recovery during a bootstrap, but is no candidate in an election.
+        var isCandidate = view.IsReplica() && view.State.Operation is not { CreatesCluster: true };
+        return isCandidate && view.IsLeaderless() && !view.IsPaused() ? FindElectionBlocker(view) : null;
     }
 
-    private static string? FindArchivingProblem(NodeView view) =>
-        view.Postgres.UnarchivedWalFiles is > 0 and var count
-            ? $"{count} WAL file(s) from its time as primary are not archived yet; {SeeLog}"
-            : null;
+    private static Finding AskOperator(
+        NodeView view,
+        FindingKind kind,
+        string cause,
+        WaitEnd.Operator wait,
+        NodeName member
+    ) => kind.Create(GetSeverity(kind), cause, evidence: null, wait.Advice, wait.GetCommand(new(view.Scope, member)));
 
-    private static string Advise(NodeView view, WaitEnd.Operator wait) => wait.Describe(view.Scope, view.Self);
+    private static Severity GetSeverity(FindingKind kind) =>
+        kind.Question == Question.Writes ? Severity.Critical : Severity.Warning;
 
-    /// <summary>Returns the message of a reason, and the command for the operator if the wait needs one.</summary>
-    private static string Render(NodeView view, Reason reason, NodeName member)
+    /// <param name="member">The member that the operator's command would name; null if there is none.</param>
+    private static Finding Report(NodeView view, FindingKind kind, Reason reason, NodeName? member)
     {
-        var text = ReasonText.Render(view.Self, reason, view.At, isPaused: false);
-        return Waits.FindEnd(reason.Id) is WaitEnd.Operator wait
-            ? $"{text}; {wait.Describe(view.Scope, member)}"
-            : text;
+        var cause = ReasonText.Render(view.Self, reason, view.At, isPaused: false);
+        return Waits.FindEnd(reason.Id) is WaitEnd.Operator wait && member is { } named
+            ? AskOperator(view, kind, cause, wait, named)
+            : kind.Create(
+                GetSeverity(kind),
+                cause,
+                null,
+                "See what the agent is doing about it.",
+                new AdviceCommands(view.Scope, view.Self).Why()
+            );
     }
 
-    private static string? FindPauseProblem(NodeView view) =>
+    /// <summary>Adds the class of a program's error to the cause, and its text to the confidential detail.</summary>
+    private static Finding WithError(Finding finding, string? error) =>
+        finding with
+        {
+            Cause = FailureCause.Find(error) is { } cause ? $"{finding.Cause}: {cause}" : finding.Cause,
+            Detail = FailureCause.Quote(error),
+        };
+
+    private static Finding? FindPauseProblem(NodeView view) =>
         view.IsPaused() && view.IsLeaderlessFor(NormalElectionTime)
-            ? $"no leader is elected during a pause; {Advise(view, Waits.Pause)}"
+            ? AskOperator(view, ElectionBlocked, "no leader is elected during a pause", Waits.Pause, view.Self)
             : null;
 
-    private static string? FindWriteFault(NodeView view)
+    private static Finding? FindDelayedPromotion(NodeView view, AdviceCommands commands) =>
+        PromotionDeadline.DescribeProblem(view) is { } cause
+            ? PromotionDelayed.Critical(cause, null, RetryAdvice, commands.Why()).ForRole(!view.HasOtherLeader())
+            : null;
+
+    private static Finding? FindWriteFault(NodeView view)
     {
         if (StepDownPolicy.Describe(view) is not { } reason)
         {
@@ -111,16 +194,20 @@ internal static class NodeProblem
         var mostAdvanced = view
             .Cluster?.Members.Where(member => member.Name != view.Self && !member.Tags.NoFailover)
             .MaxBy(member => member.Position);
-        return mostAdvanced is null && Waits.FindEnd(reason.Id) == Waits.FaultyPrimary
-            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
-            : Render(view, reason, mostAdvanced?.Name ?? view.Self);
+        var member = Waits.FindEnd(reason.Id) == Waits.FaultyPrimary ? mostAdvanced?.Name : view.Self;
+        return Report(view, FindingCatalog.WriteFault, reason, member).ForRole(!view.HasOtherLeader());
     }
 
-    private static string? FindElectionBlocker(NodeView view)
+    private static Finding? FindElectionBlocker(NodeView view)
     {
         if (LockReclaim.WaitForPrimary(view) is not null)
         {
-            return "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock";
+            return ElectionBlocked.Critical(
+                "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock",
+                evidence: null,
+                "Wait for that time.",
+                new AdviceCommands(view.Scope, view.Self).Why()
+            );
         }
 
         var obstacle = Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view);
@@ -132,7 +219,7 @@ internal static class NodeProblem
                 ?? Eligibility.CheckQuorum(view);
         }
 
-        return obstacle is { } reason ? Render(view, reason, view.Self) : null;
+        return obstacle is { } reason ? Report(view, ElectionBlocked, reason, view.Self) : null;
     }
 
     /// <summary>
@@ -142,18 +229,19 @@ internal static class NodeProblem
     private static bool HasRepairFailedSinceStop(NodeView view) =>
         view.State.Server.RepairFailedAt >= ((view.Postgres.Process as ServerProcess.None)?.Since ?? default);
 
-    private static string? FindRepairProblem(NodeView view)
+    private static Finding? FindRepairProblem(NodeView view)
     {
-        var server = view.State.Server;
-
         // The data directory counts as damaged for as long as pg_rewind changes it, which is not a failure yet.
         var isRewinding = view.Job is { Spec: JobSpec.Rewind };
         var hasDiverged = view.HasOtherLeader() && view.HasDiverged() && !isRewinding;
         if (hasDiverged && !RepairRules.IsRepairAllowed(view) && !view.IsPaused())
         {
             return view.State.Divergence is { State: RewindState.Failed, HasTimelineCollision: false }
-                ? $"pg_rewind failed; {SeeLog} for the cause. Fix it and restart the agent, or, {Advise(view, Waits.UnusableData)}"
-                : $"the timeline has diverged from the leader, and automatic repair is disabled; {Advise(view, Waits.UnusableData)}";
+                ? WithError(AdviseReinit("pg_rewind failed"), view.LastJobError) with
+                {
+                    Advice = "Fix the cause and restart the agent, or discard this member's data.",
+                }
+                : AdviseReinit("the timeline has diverged from the leader, and automatic repair is disabled");
         }
 
         if (
@@ -161,50 +249,62 @@ internal static class NodeProblem
             && view.Postgres.Directory is DataDirectory.Foreign or DataDirectory.Initialized { IsDamaged: true }
         )
         {
-            return $"the data directory is invalid, or pg_rewind was interrupted; {Advise(view, Waits.UnusableData)}";
+            return AdviseReinit("the data directory is invalid, or pg_rewind was interrupted");
         }
 
+        return DescribeFailingRepair(view) is { } cause
+            ? WithError(
+                RepairFailing.Warning(cause, null, RetryAdvice, AdviceCommands.ShowAgentLog()),
+                view.LastJobError
+            )
+            : null;
+
+        Finding AdviseReinit(string text) => AskOperator(view, DataUnusable, text, Waits.UnusableData, view.Self);
+    }
+
+    private static string? DescribeFailingRepair(NodeView view)
+    {
+        var server = view.State.Server;
         if (!view.IsRunning() && server.CreationBackoff.FailureCount is > 0 and var count)
         {
-            var attempts = count == 1 ? "attempt" : "attempts";
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"replica creation failed after {count} {attempts}; {SeeLog}"
-            );
+            return $"replica creation failed after {count} {(count == 1 ? "attempt" : "attempts")}";
         }
 
         var isRepairPending =
             view.State.Divergence.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed;
         if (!view.IsRunning() && HasRepairFailedSinceStop(view) && isRepairPending)
         {
-            return $"the data directory could not be rewound to the leader's timeline yet; {SeeLog}";
+            return "the data directory could not be rewound to the leader's timeline yet";
         }
 
         return server.RepairFailedAt is not null && PublishedState.MayHaveUnreplicatedRows(view)
-            ? $"the timeline of this former primary cannot be compared with the leader's; {SeeLog}"
+            ? "the timeline of this former primary cannot be compared with the leader's"
             : null;
     }
 
-    private static string? FindServerProblem(NodeView view)
+    private static Finding? FindServerProblem(NodeView view, AdviceCommands commands)
     {
-        if (!view.IsRunning() && view.State.Server.LastStartFailure is not null)
+        if (view.Sql() is null && view.State.Server.LastStartFailure is { } failure)
         {
-            return $"PostgreSQL does not start; {SeeLog}";
+            var failed = StartFailed.Critical(
+                "PostgreSQL does not start",
+                null,
+                RetryAdvice,
+                AdviceCommands.ShowAgentLog()
+            );
+            return WithError(failed, failure.Detail).ForRole(!view.HasOtherLeader());
         }
 
         if (IncompleteRecord.FindAwaited(view) is { } record)
         {
-            return $"PostgreSQL cannot stream until it is restarted to skip an incomplete WAL record at {record}";
+            var cause = $"PostgreSQL cannot stream until it is restarted to skip an incomplete WAL record at {record}";
+            return ReplicationStalled.Warning(cause, null, "Restart it, unless the agent does.", commands.Restart());
         }
 
-        if (StalledStartup.Describe(view) is { } stalledStartup)
+        const string Advice = "Let doctor look for the cause.";
+        if (StalledStartup.Describe(view) is { } stalled)
         {
-            return stalledStartup;
-        }
-
-        if (view.Sql() is { IsStreaming: false, ReplayBlocker: { } session } && view.HasOtherLeader())
-        {
-            return $"PostgreSQL cannot stream while a query of {session} blocks WAL replay";
+            return StartupStalled.Critical(stalled, null, Advice, commands.Doctor()).ForRole(!view.HasOtherLeader());
         }
 
         if (
@@ -213,61 +313,85 @@ internal static class NodeProblem
             && view.Sql() is not { IsStreaming: true }
         )
         {
-            return $"no WAL has arrived after {stall.Position}; run haagentctl doctor, and see the PostgreSQL log. "
-                + "Run haagentctl reinit only if the log says that this WAL was removed";
+            return ReplicationStalled.Warning(
+                $"no WAL has arrived after {stall.Position}",
+                null,
+                Advice,
+                commands.Doctor()
+            );
+        }
+
+        return Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason
+            ? Report(view, CannotLead, reason, view.Self)
+            : null;
+    }
+
+    private static Finding? FindSyncProblem(NodeView view, AdviceCommands commands)
+    {
+        if (view.HasLease() && view.State.Replication.Distrusted.Problem is { } problem)
+        {
+            return ReportSenders(StandbyNameAmbiguous, $"{problem}; that name cannot be a synchronous standby");
         }
 
         if (FrozenWalSenders.FindWithStalePriority(view) is { } frozen)
         {
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"the WAL sender with PID {frozen.Pid} is frozen, so {frozen.ApplicationName} receives no WAL"
-            );
+            var cause = $"the WAL sender with PID {frozen.Pid} is frozen, so {frozen.ApplicationName} receives no WAL";
+            return ReportSenders(WalSenderFrozen, cause) with { Peer = frozen.ApplicationName };
         }
 
         if (view.HasValidAuthority() && SyncPolicy.FindStalledStandby(view) is { } stalled)
         {
-            return $"the synchronous standby {stalled} confirms no WAL";
+            return ReportSenders(CommitsBlocked, $"the synchronous standby {stalled} confirms no WAL");
         }
 
         if (SyncPolicy.AreCommitsBlocked(view) == true)
         {
-            return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on; "
-                + Advise(view, Waits.StrictMode);
+            const string Cause =
+                "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";
+            return AskOperator(view, CommitsBlocked, Cause, Waits.StrictMode, view.Self);
         }
 
-        if (Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason)
-        {
-            return ReasonText.Render(view.Self, reason, view.At, isPaused: false);
-        }
+        return view.HasLease() && view.State.Housekeeping.StandbyShortfall is { } shortfall
+            ? ReportSenders(NoSyncStandby, shortfall)
+            : null;
 
-        if (
-            view.Sql()?.Slots.FirstOrDefault(slot => slot.Name == view.State.Housekeeping.OversizedSlot) is
-            { } oversized
-        )
-        {
-            var advice = SlotSpaceMonitor.IsForLeader(view, oversized.Name)
-                ? "check that this replica is streaming"
-                : "let its consumer catch up";
-            return $"the replication slot {oversized.Name} retains more WAL than there is free disk space; "
-                + $"{advice}, or free some space";
-        }
-
-        return view.HasLease() ? view.State.Housekeeping.StandbyShortfall : null;
+        Finding ReportSenders(FindingKind kind, string cause) =>
+            kind.Create(
+                GetSeverity(kind),
+                cause,
+                null,
+                "Check the standbys.",
+                commands.Query("TABLE pg_stat_replication")
+            );
     }
 
-    private static string? FindUnusedSlots(NodeView view)
+    private static Finding? FindUnusedSlots(NodeView view, AdviceCommands commands)
     {
         var unused =
             from slot in view.Sql()?.Slots ?? []
             where view.State.Housekeeping.UnmanagedSlots.IsUnused(view, slot)
             select slot.Name;
-        return string.Join(", ", unused) is { Length: > 0 } names
-            ? $"unused replication slots retain WAL on this standby: {names}; drop them with pg_drop_replication_slot()"
+        return unused.ToList() is [var first, ..] names
+            ? SlotUnused.Warning(
+                $"unused replication slots retain WAL on this standby: {string.Join(", ", names)}",
+                evidence: null,
+                "Drop each that no consumer will need.",
+                commands.Query($"SELECT pg_drop_replication_slot('{first}')")
+            )
             : null;
     }
 
-    private static string? FindLogicalSlotProblem(NodeView view)
+    private static Finding? FindLogicalSlotProblem(NodeView view, AdviceCommands commands) =>
+        DescribeLogicalSlot(view) is { } cause
+            ? SlotNotReady.Warning(
+                cause,
+                evidence: null,
+                "Check the slot's name, database and plugin, wal_level and hot_standby_feedback.",
+                commands.Query("TABLE pg_replication_slots")
+            )
+            : null;
+
+    private static string? DescribeLogicalSlot(NodeView view)
     {
         var hasPermanentSlots = view.Settings.UseSlots && !view.Settings.PermanentSlots.IsEmpty;
         if (!hasPermanentSlots || view.Sql() is not { } sql || view.Cluster is not { } cluster)
@@ -281,7 +405,7 @@ internal static class NodeProblem
             .Except(SlotCopies.GetUsableCopies(view));
         if (sql.InRecovery && unusable.FirstOrDefault() is { } copy)
         {
-            return $"the copy of the logical slot {copy} is not usable; {SeeLog}";
+            return $"the copy of the logical slot {copy} is not usable";
         }
 
         var failedSlots = view.State.Housekeeping.FailedSlots;
@@ -292,11 +416,11 @@ internal static class NodeProblem
             );
         if (missing is not null)
         {
-            return $"the logical slot {missing.Name} cannot be created on this member; {SeeLog}";
+            return $"the logical slot {missing.Name} cannot be created on this member";
         }
 
         return view.HasLease() && WantedSlots.GetConflictingNames(view, cluster).FirstOrDefault() is { } conflict
-            ? $"the logical slot {conflict} is not created, because a member's slot has that name; rename the logical slot"
+            ? $"the logical slot {conflict} is not created, because a member's slot has that name"
             : null;
     }
 }

@@ -5,8 +5,10 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
@@ -32,6 +34,8 @@ internal sealed class Cycle(
 {
     /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
     private const int MaxIterations = 16;
+
+    private (Type Job, string Error)? _lastFailure;
 
     private readonly ILogger _heartbeatLogger = dependencies.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
     private readonly PatroniLogLines _patroniLog = new(loop.Logger);
@@ -74,7 +78,7 @@ internal sealed class Cycle(
             ruleIds.Add(result.RuleId);
             loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, result, nextTick));
             loop.Faults.Run("the event journal", () =>
-                Events?.Update(view, result, dependencies.StatusCache.Latest?.Problem)
+                Events?.Update(view, result, dependencies.StatusCache.Latest?.Reported ?? [])
             );
             loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
             executor.Execute(view, result.Decision);
@@ -138,8 +142,25 @@ internal sealed class Cycle(
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,
             Pooler = dependencies.Poolers?.Latest,
+            CheckFindings = dependencies.StatusCache.CheckFindings,
+            LastJobError = _lastFailure?.Error,
             CanPausePoolers = dependencies.Poolers is { CanPause: true },
             Utc = dependencies.Clock.GetUtcNow(),
+        };
+    }
+
+    public void OnJobEnded(JobEnded ended)
+    {
+        Events?.OnJobEnded(ended);
+        var job = ended.Job.GetType();
+        _lastFailure = ended.Result switch
+        {
+            JobResult.Failed failed => (job, failed.Detail),
+            JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) } rewind => (
+                job,
+                rewind.Detail
+            ),
+            _ => _lastFailure?.Job == job ? null : _lastFailure,
         };
     }
 

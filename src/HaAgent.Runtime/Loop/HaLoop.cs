@@ -427,7 +427,7 @@ public sealed class HaLoop : IDisposable
         var settings = _node.State.Dcs.ShortTiming.ApplyTo(_dependencies.Settings.Current);
         var ended = new JobEnded(spec, result, settings, Now, duration);
         _node.Apply(ended);
-        _cycle.Events?.OnJobEnded(ended);
+        _cycle.OnJobEnded(ended);
         _dependencies.Postgres.RequestProbe();
     }
 

@@ -141,6 +141,9 @@ public sealed record NodeStatus
     /// <summary>The findings that follow from the view of the HA loop.</summary>
     public ImmutableArray<Finding> Findings { get; init; } = [];
 
+    /// <summary>The findings for the metrics and events. They include those of the other checks.</summary>
+    public ImmutableArray<Finding> Reported { get; init; } = [];
+
     /// <summary>
     /// Why the configured failover profile or short timing is not in force; null if it is, or if none is configured.
     /// </summary>
@@ -202,6 +205,10 @@ public sealed class StatusCache
 
     /// <summary>Null until the first iteration has finished.</summary>
     public NodeStatus? Latest => _latest;
+
+    /// <inheritdoc cref="NodeView.CheckFindings"/>
+    /// <remarks>Any thread may replace the list. The next iteration of the HA loop reads it.</remarks>
+    public IReadOnlyList<Finding> CheckFindings { get; set; } = [];
 
     /// <summary>Raised on the publishing thread. Handlers must return quickly and must not throw.</summary>
     public event Action<NodeStatus>? Published;

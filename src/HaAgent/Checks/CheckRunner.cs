@@ -1,7 +1,6 @@
 using HaAgent.Model.Findings;
 using HaAgent.ProcessOptions;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Checks;
 
@@ -11,20 +10,14 @@ internal sealed class CheckRunner(
     StatusCache status,
     AgentOptions options,
     TimeProvider clock
-) : BackgroundService
+)
 {
-    /// <summary>How often the due checks are started while no client asks for the findings.</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
-
     /// <summary>Well below the two seconds that a client waits for a member's report.</summary>
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(400);
 
     private readonly List<ScheduledCheck> _checks = [.. checks.Select(check => new ScheduledCheck(check, clock))];
     private volatile AgentOptions _options = options;
     private int _reloadCount;
-
-    /// <summary>The findings of the HA loop and of the last run of each check, without confidential details.</summary>
-    public Finding[] Latest => [.. GetFindings().Select(finding => finding with { Detail = null })];
 
     private CheckContext? Context => status.Latest is { } latest ? new(latest, _options) : null;
 
@@ -34,7 +27,7 @@ internal sealed class CheckRunner(
         Interlocked.Increment(ref _reloadCount);
     }
 
-    /// <summary>Starts the checks that are due, waits briefly for them, and returns <see cref="Latest"/>.</summary>
+    /// <summary>Starts the checks that are due, waits briefly for them, and returns the public findings.</summary>
     public async Task<Finding[]> RefreshAsync()
     {
         if (Context is { } context)
@@ -49,7 +42,7 @@ internal sealed class CheckRunner(
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return Latest;
+        return [.. GetFindings().Select(finding => finding with { Detail = null })];
     }
 
     /// <summary>Runs every check now, and returns the findings with their confidential details.</summary>
@@ -64,25 +57,14 @@ internal sealed class CheckRunner(
         return [.. GetFindings()];
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        using var timer = new PeriodicTimer(Interval, clock);
-        using var stopping = stoppingToken.Register(timer.Dispose);
-        while (await timer.WaitForNextTickAsync(CancellationToken.None))
-        {
-            await RefreshAsync();
-        }
-    }
-
     private IEnumerable<Finding> GetFindings() =>
         Context is not { Status: var node } context
             ? []
             : node
                 .Findings.Concat(_checks.SelectMany(check => check.GetFindings(context)))
                 .Select(finding =>
-                    finding with
+                    finding.From(node.Name).ToPrintable() with
                     {
-                        Member = finding.Kind.Has(FindingTraits.Shared) ? null : finding.Member ?? node.Name.Value,
                         IsSilenced = node.Settings.SilencedFindings.Contains(finding.Id),
                     }
                 );

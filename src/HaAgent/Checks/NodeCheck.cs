@@ -20,7 +20,7 @@ internal sealed record NodeCheck(
 
 internal enum CheckSchedule
 {
-    /// <summary>Every few seconds. The check is cheap, and opens no new connection.</summary>
+    /// <summary>Every few seconds. The check is cheap, and needs no new login.</summary>
     Continuous,
 
     /// <summary>Every few minutes, and when the cluster changes. The check may log in.</summary>

@@ -106,6 +106,7 @@ internal sealed class DoctorFeature : IAgentFeature
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(agent.Events.Journal.Fault),
             .. HostChecks.CheckDns(),
+            .. HostChecks.CheckReload(agent.Settings.ReloadError, context.Commands),
             .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),
         ];
 }

@@ -75,6 +75,22 @@ internal static class HostChecks
         }
     }
 
+    public static IEnumerable<Finding> CheckReload(string? error, AdviceCommands commands)
+    {
+        if (error is not null)
+        {
+            yield return FindingCatalog.ReloadRejected.Warning(
+                "the agent has rejected its changed configuration file",
+                "the previous settings stay in force",
+                "Correct the file before the agent's next start, and reload the member.",
+                commands.Reload()
+            ) with
+            {
+                Detail = error,
+            };
+        }
+    }
+
     public static IEnumerable<Finding> CheckJournal(string? fault)
     {
         if (fault is not null)

@@ -6,14 +6,26 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Doctor;
 
-/// <summary>Registers the checks of the <see cref="ServerChecker"/>.</summary>
+/// <summary>Registers the checks of the local server and of its log.</summary>
 internal static class ServerCheckRegistration
 {
     public static void Add(IServiceCollection services, LocalPostgresServer postgres)
     {
+        var log = postgres.Doctor.Log;
         services.AddSingleton(
-            new NodeCheck("the sessions, slots and archive", Question.Writes, CheckSchedule.Continuous, context =>
-                postgres.Doctor.Checker.CheckActivityAsync(Describe(context))
+            new NodeCheck("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, context =>
+                Task.FromResult(
+                    log.Run(
+                        Describe(context),
+                        shouldStream: context.Status.Upstream is not null,
+                        context.Status.View?.State.Server.LastStartFailure?.Detail
+                    )
+                )
+            )
+        );
+        services.AddSingleton(
+            new NodeCheck("the sessions, slots and archive", Question.Writes, CheckSchedule.Continuous, async context =>
+                (await postgres.Doctor.Checker.CheckActivityAsync(Describe(context))).Select(AddArchiveError)
             )
         );
         services.AddSingleton(
@@ -21,6 +33,14 @@ internal static class ServerCheckRegistration
                 postgres.Doctor.Checker.CheckFilesAsync(Describe(context))
             )
         );
+
+        Finding AddArchiveError(Finding finding) =>
+            finding.IsFault && finding.Kind == FindingCatalog.ArchiveFailing
+                ? finding with
+                {
+                    Detail = log.ArchiveError,
+                }
+                : finding;
 
         CheckedMember Describe(CheckContext context) =>
             new(context.Commands, postgres.Configuration, context.IsLeader)

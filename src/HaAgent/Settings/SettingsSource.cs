@@ -106,6 +106,9 @@ internal sealed class SettingsSource : ISettingsSource
 
     public HaSettings Current => _current;
 
+    /// <summary>Why the last reload of the local configuration was rejected; null if it was not.</summary>
+    public string? ReloadError { get; private set; }
+
     public string DynamicJson
     {
         get
@@ -248,6 +251,7 @@ internal sealed class SettingsSource : ISettingsSource
     private async Task ReloadAsync()
     {
         Listener?.OnReloadStarted();
+        ReloadError = null;
         try
         {
             var reloaded = _options.Local.Reload();
@@ -297,6 +301,7 @@ internal sealed class SettingsSource : ISettingsSource
         }
         catch (ConfigurationException e)
         {
+            ReloadError = e.Message;
             HostLog.ReloadRejected(_logger, e.Message);
         }
         finally

@@ -7,6 +7,7 @@ using HaAgent.Core.Tests.Fakes;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -155,7 +156,7 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
 
     [Theory]
     [InlineData(null, "blocked", "resolved: blocked")]
-    [InlineData("other", "blocked", "other", "resolved: other")]
+    [InlineData("other", "blocked", "other", "resolved: blocked", "resolved: other")]
     public void RecordsFlappingProblemOnce(string? alternative, params string[] messages)
     {
         for (var round = 0; round < 40; round++)
@@ -166,7 +167,7 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
 
         Step(Given.Replica());
         Step(Given.Replica(), seconds: 15);
-        Assert.Equal(messages, _events.Skip(1).Select(entry => entry.Message));
+        Assert.Equal(messages.Select(message => $"{message} [id]"), _events.Skip(1).Select(entry => entry.Message));
     }
 
     [Fact]
@@ -181,8 +182,8 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
     [Fact]
     public void DatesProblemEventsBackToTheChange()
     {
-        Step(Given.Replica().WithDcsUnavailable());
-        Step(Given.Replica().WithDcsUnavailable(), seconds: 10);
+        Step(Given.Replica(), problem: "blocked");
+        Step(Given.Replica(), problem: "blocked", seconds: 10);
         Step(Given.Replica());
         Step(Given.Replica(), seconds: 20);
         Assert.Equal(
@@ -217,7 +218,7 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
                         Members = [.. c.Members.Select(m => m with { RunsHaAgent = m.Name.Value != "c" })],
                     }
                 );
-                detector.Update(view, new("T1", new Decision.Wait(ReasonId.Following)), problem: null);
+                detector.Update(view, new("T1", new Decision.Wait(ReasonId.Following)), findings: []);
             }
         }
 
@@ -397,6 +398,10 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
         var sql = view.Sql() is { } answered ? answered with { QueriedAt = _now } : view.Postgres.Sql;
         view = view with { At = _now, Utc = Given.Today + (_now - Given.Now) };
         view = view with { Postgres = view.Postgres with { Sql = sql } };
-        _detector.Update(view, new("T1", decision ?? new Decision.Wait(ReasonId.Leading)), problem);
+        _detector.Update(
+            view,
+            new("T1", decision ?? new Decision.Wait(ReasonId.Leading)),
+            problem is null ? [] : [new("id", Question.Writes, Severity.Warning, problem)]
+        );
     }
 }

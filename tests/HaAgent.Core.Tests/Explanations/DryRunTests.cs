@@ -2,6 +2,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -71,7 +72,7 @@ public class DryRunTests
         static Given WithRouting(Given given) =>
             given
                 .WithSettings(settings => settings with { HaProxy = new(AgentCheckPort: null, PushesLeader: true) })
-                .With(view => view with { CanPausePoolers = true, FloatingIp = new(IsHeld: false, default, null) });
+                .With(view => view with { CanPausePoolers = true, FloatingIp = new(IsHeld: false, default) });
     }
 
     [Fact]

@@ -21,27 +21,37 @@ public class NodeProblemTests
     public void OmitsCommandOutput()
     {
         Assert.Contains(
-            "\"problem\":\"replica creation failed after 2 attempts; see the member's log\"",
+            "\"problem\":\"replica creation failed after 2 attempts [repair_failing]",
             MemberRecordTask.BuildJson(AfterFailures(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
             StringComparison.Ordinal
         );
         var stopped = Given
             .Stopped()
-            .WithState(s => s.With(new() { LastStartFailure = new(Given.Now, AsPrimary: false, "password=secret") }));
-        Assert.Equal("PostgreSQL does not start; see the member's log", NodeProblem.Describe(stopped));
+            .WithState(s =>
+                s.With(
+                    new()
+                    {
+                        LastStartFailure = new(Given.Now, AsPrimary: false, "FATAL:  out of memory, password=secret"),
+                    }
+                )
+            );
+        Assert.Matches(
+            "^PostgreSQL does not start: there is not enough memory(?!.*secret)",
+            NodeProblem.Describe(stopped)
+        );
         Assert.Null(NodeProblem.Describe(Given.Replica()));
         Assert.Null(NodeProblem.Describe(Given.EmptyDirectory()));
     }
 
     [Fact]
-    public void AdvisesDoctorBeforeReinit_WhenNoWalArrives()
+    public void AdvisesDoctor_WhenNoWalArrives()
     {
         NodeView view = Given.Replica().Running(inRecovery: true, position: 0x4000000);
         var sql = view.Sql()! with { ReplicationState = ReplicationState.None };
         view = view with { Postgres = view.Postgres with { Sql = sql } };
         view = view with { State = view.State.Apply(new Observed(view)), At = view.At + view.Settings.Ttl };
 
-        Assert.Matches("^no WAL has arrived .*haagentctl doctor.*reinit only if", NodeProblem.Describe(view));
+        Assert.Matches("^no WAL has arrived .*haagentctl doctor", NodeProblem.Describe(view));
     }
 
     [Theory]
@@ -60,9 +70,9 @@ public class NodeProblemTests
 
         Assert.Equal(
             isReported
-                ? "PostgreSQL is starting but makes no progress at the WAL segment 000000010000000000000003; see the PostgreSQL log. If the WAL that it needs was removed, restore that WAL or run haagentctl reinit"
+                ? "PostgreSQL is starting but makes no progress at the WAL segment 000000010000000000000003"
                 : null,
-            NodeProblem.Describe(starting)
+            NodeProblem.Find(starting).FirstOrDefault()?.Cause
         );
     }
 

@@ -153,8 +153,13 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         await using var hog = new ConnectionHog(source);
         await CheckAsync();
         await hog.TakeAllAsync(TestServer.Cancellation);
-        await Eventually.HoldsAsync("the probe works without its connection", TestServer.WaitTimeout, async () =>
-            (await _server.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).InRecovery == false
+        await Eventually.HoldsAsync(
+            "the probe works without its connection",
+            TestServer.WaitTimeout,
+            async () =>
+                (await _server.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).InRecovery
+                == false,
+            TestServer.Cancellation
         );
         await WaitForAsync("Critical connections_exhausted: .*25 of 22; user postgres has 25 that are idle");
     }

@@ -15,19 +15,13 @@ public class FindingCatalogTests
     }
 
     [Fact]
-    public void NamesOnlyKnownSymptoms() =>
-        Assert.Empty(
-            FindingCatalog.All.SelectMany(kind => kind.Explains).Except(FindingCatalog.All.Select(kind => kind.Id))
-        );
-
-    [Fact]
     public void HasNoFindingThatExplainsItself()
     {
-        Assert.All(FindingCatalog.All, kind => Follow([kind.Id]));
+        Assert.All(FindingCatalog.All, kind => Follow([kind]));
 
-        static void Follow(string[] chain)
+        static void Follow(FindingKind[] chain)
         {
-            foreach (var symptom in FindingCatalog.Find(chain[^1])?.Explains ?? [])
+            foreach (var symptom in CauseLinks.GetSymptoms(chain[^1]))
             {
                 Assert.DoesNotContain(symptom, chain);
                 Follow([.. chain, symptom]);

@@ -53,7 +53,7 @@ internal static class PromotionDeadline
         var progress = view.State.PromotionProgress;
         if (progress.IsYielding)
         {
-            return "the promotion keeps failing or has timed out, so another member may lead; see the member's log";
+            return "the promotion keeps failing or has timed out, so another member may lead";
         }
 
         if (progress.PendingSince is not { } since || view.At < since + ReportDelay)

@@ -72,6 +72,7 @@ internal static class HaAgentMetrics
             Format(status?.Postgres.UnarchivedWalFiles ?? 0)
         );
         WriteFaults(metrics, status);
+        WriteFindings(metrics, status);
         WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
         WriteTiming(metrics, status);
         WriteProcess(metrics, process);
@@ -80,6 +81,23 @@ internal static class HaAgentMetrics
             process.Features(metrics, status);
         }
     }
+
+    private static void WriteFindings(MetricsWriter metrics, NodeStatus? status) =>
+        metrics.WritePresent(
+            "haagent_finding",
+            "Value is 1 for each current finding that is not silenced; haagentctl doctor explains it.",
+            from finding in (status?.Reported ?? []).DistinctBy(finding =>
+                (finding.Id, finding.Member, finding.Severity)
+            )
+            select new[]
+            {
+                ("id", finding.Id),
+                ("member", finding.Member ?? ""),
+                ("question", finding.Question.ToString().ToLowerInvariant()),
+                ("severity", finding.Severity.ToString().ToLowerInvariant()),
+                ("type", finding.IsFault ? "fault" : "setup"),
+            }
+        );
 
     private static void WriteFaults(MetricsWriter metrics, NodeStatus? status) =>
         metrics.WriteLabeled(

@@ -47,6 +47,16 @@ internal sealed class MetricsWriter(string scope, string name)
         }
     }
 
+    /// <summary>Writes a gauge with the value 1 for each set of additional labels.</summary>
+    public void WritePresent(string metric, string help, IEnumerable<(string Name, string Value)[]> series)
+    {
+        WriteHeader(metric, "gauge", help, comment: null);
+        foreach (var labels in series)
+        {
+            WriteSample(metric, "1", labels);
+        }
+    }
+
     /// <summary>Writes a histogram. Its buckets are cumulative, as Prometheus requires.</summary>
     public void WriteHistogram(string metric, string help, DelayHistogram delays)
     {
@@ -101,10 +111,10 @@ internal sealed class MetricsWriter(string scope, string name)
         _text.Append("# TYPE ").Append(metric).Append(' ').Append(type).Append('\n');
     }
 
-    private void WriteSample(string metric, string value, (string Name, string Value)? label = null)
+    private void WriteSample(string metric, string value, params ReadOnlySpan<(string, string)> labels)
     {
         _text.Append(metric).Append('{').Append(_labels);
-        if (label is var (key, content))
+        foreach (var (key, content) in labels)
         {
             _text.Append(',').Append(key).Append("=\"").Append(EscapeLabel(content)).Append('"');
         }

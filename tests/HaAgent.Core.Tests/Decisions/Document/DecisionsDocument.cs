@@ -48,8 +48,8 @@ internal static class DecisionsDocument
         var text = new StringBuilder(Introduction);
         foreach (var wait in Waits.ForOperator)
         {
-            var advice = char.ToUpperInvariant(wait.Advice[0]) + wait.Advice[1..];
-            text.Append($"\n### {wait.Situation}\n\n{wait.Why}.\n{advice}:\n\n```\n{wait.Command}\n```\n");
+            var command = wait.GetCommand(new("CLUSTER", new("MEMBER")));
+            text.Append($"\n### {wait.Situation}\n\n{wait.Why}.\n{wait.Advice}\n\n```\n{command}\n```\n");
         }
 
         foreach (var ruleSet in Decider.RuleSets)

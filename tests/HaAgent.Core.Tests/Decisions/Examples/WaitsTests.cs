@@ -44,7 +44,10 @@ public class WaitsTests
             where end is not null && example.ExpectedType == typeof(Decision.Wait)
             // A pause is not a problem while the cluster has a leader that can serve.
             where end != Waits.Pause || example.View.IsLeaderless() || example.Reason == ReasonId.WriteFaultInPause
-            select (Example: example, Command: end.Command.Split("MEMBER")[0]);
+            select (
+                Example: example,
+                Command: end.GetCommand(new(example.View.Scope, new("MEMBER"))).Split("MEMBER")[0]
+            );
 
         Assert.NotEmpty(waits);
         Assert.All(waits, wait =>

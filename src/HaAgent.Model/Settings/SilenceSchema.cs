@@ -1,0 +1,25 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Model.Settings;
+
+/// <summary>Declares the setting that silences findings.</summary>
+public static class SilenceSchema
+{
+    /// <summary>See <see href="docs/operate/doctor.md#silence-a-finding">Silence a finding</see>.</summary>
+    public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Findings");
+
+    /// <summary>Silences the finding with the ID <c>&lt;name&gt;</c>. The value is the reason, or a boolean.</summary>
+    public static readonly Setting Silence = Section
+        .Optional("haagent.silence.<name>", Scalar)
+        .WithKeyType(
+            Scalar.Where(id => FindingCatalog.Find(id) is not null, "is not an ID in docs/reference/findings.md")
+        );
+
+    internal static IEnumerable<string> ReadIds(JsonObject document) =>
+        from entry in (document["haagent"] as JsonObject)?["silence"] as JsonObject ?? []
+        where entry.Value is not null && ValueParsers.ParseBool(entry.Value) != false
+        select entry.Key;
+}

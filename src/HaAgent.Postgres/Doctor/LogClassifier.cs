@@ -1,0 +1,109 @@
+using System.Text.RegularExpressions;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Postgres.Doctor;
+
+/// <summary>Turns the recent messages of the server into findings. Not thread-safe.</summary>
+internal sealed partial class LogClassifier
+{
+    private const int MinRepetitions = 5;
+    private const int MaxMessageLength = 400;
+
+    private static readonly TimeSpan RepetitionWindow = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SingleMessageLifetime = TimeSpan.FromMinutes(5);
+
+    private readonly List<(LogRule Rule, Instant At, string Text)> _matches = [];
+
+    /// <summary>The last line without a label, which is the output of a command such as archive_command.</summary>
+    private string? _commandOutput;
+
+    /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
+    public string? ArchiveError { get; private set; }
+
+    /// <param name="lines">The lines that were appended since the last call.</param>
+    /// <param name="conditions">The conditions that hold now. Matches of other conditions are forgotten.</param>
+    public void Add(IEnumerable<string> lines, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    {
+        _matches.RemoveAll(match =>
+            !conditions.Contains(match.Rule.Condition) || now >= match.At + GetLifetime(match.Rule)
+        );
+        foreach (var line in lines.Where(line => line is [not '\t', ..]))
+        {
+            if (Label().Match(line) is not { Success: true } label)
+            {
+                _commandOutput = PrintableText.Excerpt(line, MaxMessageLength);
+            }
+            else if (line[label.Index..] is var text && Relevant().IsMatch(text))
+            {
+                AddMessage(PrintableText.Excerpt(text, MaxMessageLength), conditions, now);
+            }
+        }
+    }
+
+    public IEnumerable<Finding> GetFindings(AdviceCommands commands, Instant now)
+    {
+        var current =
+            from rule in LogRule.All
+            let matches = _matches.FindAll(match => match.Rule == rule)
+            where matches.Count >= GetMinCount(rule)
+            where rule.Condition == LogCondition.Once || now < matches[^1].At + MaxPause
+            select (Rule: rule, matches.Count, matches[^1].Text);
+
+        // A replica that cannot connect also logs the end of its own WAL, so only the first reason counts.
+        return from found in current.DistinctBy(found =>
+                found.Rule.Condition == LogCondition.NotStreaming ? null : found.Rule
+            )
+            let advice = found.Rule.Advise(commands)
+            let finding = found.Rule.Kind.Warning(
+                found.Rule.Cause,
+                $"recent log messages: {found.Count}",
+                advice.Advice,
+                advice.Command
+            )
+            select finding with
+            {
+                Detail = found.Text,
+            };
+    }
+
+    private void AddMessage(string text, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    {
+        var withOutput = _commandOutput is null ? text : $"{_commandOutput}; {text}";
+        _commandOutput = null;
+        if (text.Contains(":  archive command ", StringComparison.Ordinal))
+        {
+            ArchiveError = withOutput;
+        }
+        else if (Array.Find(LogRule.All, rule => conditions.Contains(rule.Condition) && rule.Matches(text)) is { } rule)
+        {
+            _matches.Add((rule, now, rule.Kind == FindingCatalog.ReplicationFailed ? withOutput : text));
+        }
+    }
+
+    private static TimeSpan GetLifetime(LogRule rule) =>
+        rule.Condition == LogCondition.Once ? SingleMessageLifetime : RepetitionWindow;
+
+    private static int GetMinCount(LogRule rule) =>
+        rule.Condition switch
+        {
+            LogCondition.Repeated => MinRepetitions,
+            LogCondition.NotStreaming => 3, // A healthy standby logs some of these once when it reaches the end of WAL.
+            _ => 1,
+        };
+
+    [GeneratedRegex(@"\b[A-Z]{3,9}[0-9]?:  ")]
+    private static partial Regex Label();
+
+    /// <summary>Excludes statements, which can contain any text, and what every start or stop tells clients.</summary>
+    [GeneratedRegex(
+        """
+            \A(LOG|ERROR|FATAL|PANIC):\s\s
+            (?!statement:|duration:|execute\s|AUDIT:|the\sdatabase\ssystem\sis|terminating\s(?!.*conflict))
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Relevant();
+}
