@@ -88,7 +88,15 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         new(LogCondition.ServerDown, ServerError, "PostgreSQL has stopped with an error", "FATAL:  "),
     ];
 
-    public bool Matches(string message) => Phrases.Any(phrase => message.Contains(phrase, StringComparison.Ordinal));
+    /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
+    public bool Matches(string message)
+    {
+        var (start, end) = (message.IndexOf('"', StringComparison.Ordinal), message.LastIndexOf('"'));
+        var unquoted = start < 0 ? message : message[..start] + (end > start ? message[end..] : "");
+        return Phrases.Any(phrase =>
+            message.StartsWith(phrase, StringComparison.Ordinal) || unquoted.Contains(phrase, StringComparison.Ordinal)
+        );
+    }
 
     /// <summary>Returns the advice and the command of the rule's kind.</summary>
     public (string Advice, string Command) Advise(AdviceCommands commands) =>

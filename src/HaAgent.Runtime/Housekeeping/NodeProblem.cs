@@ -80,7 +80,9 @@ internal static class NodeProblem
             var cause = view.Dcs is DcsReading.Unavailable { Failure: DcsFailure.NameResolution }
                 ? "the DCS is unreachable, and the DNS lookup of its host name fails"
                 : "the DCS is unreachable from this member";
-            yield return DcsUnreachable.Warning(cause, null, "Check the DCS and the network.", commands.Doctor());
+            yield return DcsUnreachable
+                .Critical(cause, null, "Check the DCS and the network.", commands.Doctor())
+                .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
         }
 
         if (view.Postgres.UnarchivedWalFiles is > 0 and var count)

@@ -46,7 +46,12 @@ public partial class DocumentationTests
             from alert in rules.Split("- alert: ").Skip(1)
             let lines = alert.Split('\n', StringSplitOptions.TrimEntries)
             let link = lines.FirstOrDefault(line => line.StartsWith(Key, StringComparison.Ordinal))
-            where link is null || !Exists(link[Key.Length..], relativeTo: solution)
+            where
+                link is null
+                || !Exists(
+                    link[Key.Length..].Replace("{{ $labels.id }}", "read_only", StringComparison.Ordinal),
+                    relativeTo: solution
+                )
             select lines[0];
 
         Findings.AssertNone(broken, "These alerts have no runbook_url that leads to an existing section.");

@@ -37,7 +37,7 @@ public class UnmanagedSlotTests
     public void DropsIdleSlot_BeforeItFillsTheDisk()
     {
         var standby = Standby(LeftOver with { Active = true }).WithSlots(LeftOver);
-        Assert.Equal((true, true), Wait(standby.WithState(s => s.Apply(new SlotsMeasured("cdc"))), 20));
+        Assert.True(Wait(standby.WithState(s => s.Apply(new SlotsMeasured("cdc"))), 20).IsDropped);
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Postgres;
@@ -8,7 +7,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Bootstrap;
 
 /// <summary>Tests custom bootstrap methods and custom replica creation methods.</summary>
-public sealed class CustomMethodTests : ClusterTestBase
+public sealed class CustomMethodTests : DoctorTestBase
 {
     [Fact]
     public async Task BootstrapsFromBackupAndCreatesReplicaWithCustomMethods()
@@ -123,7 +122,16 @@ public sealed class CustomMethodTests : ClusterTestBase
         Assert.Equal(503, await a.Rest.CheckHealthAsync("/replica"));
         Assert.Null(await Cluster.ReadDcsKeyAsync("leader"));
 
-        await a.RunPgCtlAsync("promote");
+        var report = await WaitForCauseAsync("bootstrap_paused");
+        await WaitForListedProblemAsync(a, "the custom bootstrap has paused");
+        foreach (var command in new[] { "list", "why", "doctor" })
+        {
+            var text = (await Cluster.Ctl.RunAsync([command])).Out;
+            Assert.Contains("pg_wal_replay_resume()", text, StringComparison.Ordinal);
+            Assert.DoesNotContain("haagentctl failover", text, StringComparison.Ordinal);
+        }
+
+        await FollowAdviceAsync(report, "bootstrap_paused");
         await Cluster.WaitUntilStreamingAsync(b, LongTimeout);
 
         // pg_receivewal reports the next segment on its inherited output, after the agent that started it has exited.

@@ -123,7 +123,7 @@ public class FullDiskTests : ClusterTestBase
         await Eventually.HoldsAsync("the log names the slot", ShortTimeout, () =>
             leader.ReadLogTail(100).Contains("The replication slot forgotten retains", StringComparison.Ordinal)
         );
-        await WaitForListedProblemAsync(leader, "the replication slot forgotten retains more WAL");
+        await WaitForListedProblemAsync(leader, "the inactive physical slot forgotten retains more WAL");
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");

@@ -10,16 +10,6 @@ namespace HaAgent.EndToEnd.Tests.Monitoring;
 /// <summary>Tests the packaged alert rules and dashboard with Prometheus.</summary>
 public partial class PrometheusTests : ClusterTestBase
 {
-    /// <summary>The metrics that exist only if a feature is configured that the test cluster lacks.</summary>
-    private static readonly string[] OptionalMetrics =
-    [
-        "haagent_floating_ip_held",
-        "haagent_logical_slot_recreated",
-        "haagent_pgbouncer_follows_leader",
-        "haagent_pgbouncer_up",
-        "haagent_restapi_certificate_expiry",
-    ];
-
     [Fact]
     public async Task EveryAlertPassesItsRuleTests()
     {
@@ -49,7 +39,7 @@ public partial class PrometheusTests : ClusterTestBase
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
 
         var rules = await File.ReadAllTextAsync(MonitoringFiles.Rules);
-        var metrics = MetricName().Matches(rules).Select(match => match.Value).Except(OptionalMetrics);
+        var metrics = MetricName().Matches(rules).Select(match => match.Value);
         foreach (var query in ReadDashboardQueries().Concat(metrics))
         {
             await WaitForResultAsync(prometheus, query);
@@ -71,6 +61,7 @@ public partial class PrometheusTests : ClusterTestBase
         var lag = $"haagent_replication_lag_seconds{{name='{replica.Name}'}}";
         await replica.QueryAsync("SELECT pg_wal_replay_pause()::text");
         await WaitForResultAsync(prometheus, $"{lag} > 2");
+        await WaitForResultAsync(prometheus, $"ALERTS{{id='replay_paused',member='{replica.Name}'}}");
 
         await writer.StopAsync();
         await replica.QueryAsync("SELECT pg_wal_replay_resume()::text");

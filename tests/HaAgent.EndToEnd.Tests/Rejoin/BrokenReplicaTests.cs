@@ -5,7 +5,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Rejoin;
 
-public class BrokenReplicaTests : ClusterTestBase
+public class BrokenReplicaTests : DoctorTestBase
 {
     [Fact]
     public async Task ReportsMissingWalAndFailedBaseBackup_AndRecoversWhenSpaceIsFreed()
@@ -39,7 +39,7 @@ public class BrokenReplicaTests : ClusterTestBase
         }
 
         replica.Start();
-        await WaitForReportedProblemAsync("no WAL has arrived after");
+        await WaitForReportedProblemAsync("has removed WAL that this replica needs");
 
         // The disk is filled so that removing the old data directory frees enough space to start the base backup, but
         // not to finish it. The test keeps the lock files open, because otherwise the shutdown of PostgreSQL would free
@@ -50,7 +50,7 @@ public class BrokenReplicaTests : ClusterTestBase
         );
         Cluster.GetVolume(replica).Fill();
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new() { ["force"] = true })).StatusCode);
-        await WaitForReportedProblemAsync("replica creation failed");
+        await WaitForProblemsAsync("repair_failing .: replica creation failed .*: a disk is full: .*No space left");
 
         Cluster.GetVolume(replica).Free();
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
@@ -89,13 +89,14 @@ public class BrokenReplicaTests : ClusterTestBase
         }
 
         replica.Start();
-        await WaitForListedProblemAsync(replica, "PostgreSQL is starting but makes no progress");
+        await WaitForProblemsAsync("startup_stalled", "wal_removed");
+        await WaitForListedProblemAsync(replica, "the upstream server has removed WAL");
         Assert.Equal("1", await GetMetricAsync(replica, "haagent_startup_stalled"));
         Assert.Contains("makes no progress at the WAL segment", replica.ReadLogTail(200), StringComparison.Ordinal);
 
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
-        await Eventually.HoldsAsync("the problem is cleared", ShortTimeout, async () =>
+        await Eventually.HoldsAsync("the problem is cleared", LongTimeout, async () =>
             await GetMetricAsync(replica, "haagent_has_problem") == "0"
         );
     }

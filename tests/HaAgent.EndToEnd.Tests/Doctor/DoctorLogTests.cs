@@ -1,0 +1,70 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Doctor;
+
+/// <summary>Tests the findings whose cause only PostgreSQL's own messages show.</summary>
+public class DoctorLogTests : DoctorTestBase
+{
+    private static readonly ClusterOptions Options = new()
+    {
+        Nodes = 2,
+        LoopWaitSeconds = 1,
+        UseWitness = false,
+    };
+
+    [Fact]
+    public async Task NamesAndCures_ALibraryThatPreventsTheStart()
+    {
+        var leader = await StartAsync(Options);
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        (await Cluster.Ctl.RunAsync(["edit-config", "--force", "-p", "shared_preload_libraries=typo"])).EnsureSuccess();
+        await WaitForProblemsAsync($"library_missing {replica.Name}");
+
+        Assert.Equal(1, (await Cluster.Ctl.RunAsync(["restart", replica.Name, "--force"])).ExitCode);
+
+        var report = await WaitForProblemsAsync(
+            $"library_missing {replica.Name}: typo",
+            "start_failed .*could not access"
+        );
+        Assert.Equal("library_missing", (string?)report.FirstCause?["id"]);
+        await FollowAdviceAsync(report, "library_missing", "--force");
+        await WaitForOnlyProblemsAsync();
+    }
+
+    [Fact]
+    public async Task NamesAndCures_WalThatDoesNotContinueTheReplica()
+    {
+        var leader = await StartAsync(Options);
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await replica.StopAsync(LongTimeout);
+        await EndSegmentDifferentlyAsync(replica);
+        await WalSegments.SwitchAsync(leader);
+        await leader.QueryAsync("CREATE TABLE later ()");
+
+        replica.Start();
+
+        var report = await WaitForCauseAsync("wal_mismatch");
+        Assert.Contains("incorrect prev-link", $"{report}", StringComparison.Ordinal);
+        Assert.EndsWith("--from-leader", report.GetCommand("wal_mismatch"), StringComparison.Ordinal);
+        await FollowAdviceAsync(report, "wal_mismatch", "--force");
+        await WaitForOnlyProblemsAsync();
+        Assert.Equal("0", await replica.QueryAsync("SELECT count(*) FROM later"));
+    }
+
+    /// <summary>Gives a stopped replica other WAL on the same timeline, as an old backup can have.</summary>
+    private static async Task EndSegmentDifferentlyAsync(TestNode replica)
+    {
+        var (signal, log) = (
+            Path.Combine(replica.DataDirectory, "standby.signal"),
+            replica.DataDirectory + "/manual.log"
+        );
+        File.Move(signal, signal + ".saved");
+        await replica.RunPgCtlAsync("start", "-l", log);
+        await replica.QueryAsync("SELECT pg_switch_wal()::text");
+        await replica.RunPgCtlAsync("stop", "-m", "immediate");
+        File.Move(signal + ".saved", signal);
+        await replica.RunPgCtlAsync("start", "-l", log, "-o", "--primary_conninfo=");
+        await replica.RunPgCtlAsync("stop");
+    }
+}

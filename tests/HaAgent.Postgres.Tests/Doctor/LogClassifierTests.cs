@@ -1,0 +1,74 @@
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Doctor;
+
+namespace HaAgent.Postgres.Tests.Doctor;
+
+public class LogClassifierTests
+{
+    private const string Login = "FATAL:  password authentication failed for user \"app\"";
+    private const string PrevLink = "LOG:  record with incorrect prev-link 0/3000060 at 0/4000028";
+
+    private static readonly LogCondition[] Healthy = [LogCondition.Once, LogCondition.Repeated];
+
+    private readonly LogClassifier _classifier = new();
+
+    [Theory]
+    [InlineData(Login, 4, "")]
+    [InlineData(Login, 5, "logins_refused")]
+    [InlineData("LOG:  server process (PID 7) was terminated by signal 9: Killed", 1, "server_crashed")]
+    [InlineData("ERROR:  duplicate key value violates unique constraint", 50, "")]
+    [InlineData("STATEMENT:  SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("LOG:  statement: SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("ERROR:  invalid input syntax for type integer: \"PANIC:  x\"", 50, "")]
+    [InlineData(PrevLink, 50, "")]
+    public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)
+    {
+        Add(message, count, Healthy);
+
+        Assert.Equal(expected, GetIds(afterSeconds: 0));
+    }
+
+    [Fact]
+    public void EndsAFinding_WhenItsMessageStops()
+    {
+        Add(Login, 5, Healthy);
+
+        Assert.Equal(("logins_refused", ""), (GetIds(afterSeconds: 19), GetIds(afterSeconds: 20)));
+    }
+
+    [Fact]
+    public void AdvisesNoReinit_WhileTheReplicaCannotConnectOrStreamsAgain()
+    {
+        Add(PrevLink, 3, [LogCondition.NotStreaming]);
+        Assert.Equal("wal_mismatch", GetIds(afterSeconds: 0));
+
+        Add("FATAL:  could not connect to the primary server: timeout expired", 3, [LogCondition.NotStreaming]);
+        Assert.Equal("replication_failed", GetIds(afterSeconds: 0));
+
+        Add("", 0, Healthy);
+        Assert.Equal("", GetIds(afterSeconds: 0));
+    }
+
+    [Fact]
+    public void KeepsTheOutputOfArchiveCommand()
+    {
+        _classifier.Add(
+            ["cp: No space left", "[7] LOG:  archive command failed with exit code 1", "[7] DETAIL:  secret"],
+            Healthy,
+            Instant.Zero
+        );
+
+        Assert.Equal("cp: No space left; LOG:  archive command failed with exit code 1", _classifier.ArchiveError);
+    }
+
+    private void Add(string message, int count, LogCondition[] conditions) =>
+        _classifier.Add(Enumerable.Repeat($"2026-01-01 12:00:00 UTC [7] {message}", count), conditions, Instant.Zero);
+
+    private string GetIds(int afterSeconds) =>
+        string.Join(
+            ' ',
+            _classifier
+                .GetFindings(new("demo", new("a")), Instant.Zero + TimeSpan.FromSeconds(afterSeconds))
+                .Select(finding => finding.Id)
+        );
+}
