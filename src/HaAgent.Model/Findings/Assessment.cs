@@ -89,7 +89,7 @@ public sealed record Assessment(
                 problem.Findings.Any(finding => finding.Question == question && IsDecisive(finding))
             )
             .ToList();
-        var causes = problems.Take(MaxCausesInAnswer).Select(problem => problem.Causes[0].Cause + problem.MemberSuffix);
+        var causes = problems.Take(MaxCausesInAnswer).Select(problem => problem.DescribeFor(question));
         var others = problems.Skip(MaxCausesInAnswer).Select(problem => problem.Causes[0].Id).Distinct().ToList();
         return others.Count == 0 ? causes : causes.Append($"also {string.Join(", ", others)}");
     }

@@ -7,7 +7,7 @@ internal static class CauseLinks
 {
     private static readonly Dictionary<FindingKind, FindingKind[]> Symptoms = new()
     {
-        [NoPrimary] = [NotStreaming, NotChecked, NoFailoverCandidate],
+        [NoPrimary] = [WritesRefused, NotStreaming, NotChecked, NoFailoverCandidate],
         [PrimaryWithoutLock] = [NotCandidate],
         [MemberUnreachable] =
         [
@@ -38,7 +38,7 @@ internal static class CauseLinks
         [NotStreaming] = [NotCandidate, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
         [ReplicationLag] = [NotCandidate],
         [NotCandidate] = [NoFailoverCandidate],
-        [DcsUnreachable] = [NoPrimary, NotCandidate, ServerDown],
+        [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown],
         [DcsNoQuorum] = [DcsUnreachable],
         [DcsConnection] = [DcsUnreachable],
         [DcsDenied] = [DcsUnreachable],

@@ -66,6 +66,7 @@ public static class FindingCatalog
     public static readonly FindingKind LoginsRefused = Add("logins_refused", Writes);
     public static readonly FindingKind WritesRefused = Add("writes_refused", Writes);
     public static readonly FindingKind QueriesFailing = Add("queries_failing", Writes);
+    public static readonly FindingKind WorkerFailing = Add("worker_failing", Writes);
     public static readonly FindingKind RecoveryConflicts = Add("recovery_conflicts", Failover);
 
     // The DCS.

@@ -19,10 +19,16 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
     [JsonIgnore]
     public IEnumerable<Finding> Findings => Causes.Concat(Symptoms);
 
-    internal string MemberSuffix =>
+    private string MemberSuffix =>
         Causes.Select(cause => cause.Member).OfType<string>().Distinct().ToList() is [_, ..] members
             ? $" [{string.Join(", ", members)}]"
             : "";
+
+    /// <summary>Returns the cause, and the worst symptom that concerns the question.</summary>
+    internal string DescribeFor(Question question) =>
+        Symptoms.FirstOrDefault(symptom => symptom.Question == question && symptom.IsFault) is { } effect
+            ? $"{Causes[0].Cause}{MemberSuffix}, and {effect.Cause}"
+            : Causes[0].Cause + MemberSuffix;
 
     /// <param name="findings">Ordered by <see cref="GetRank"/>, so that the most urgent cause is preferred.</param>
     internal static ImmutableArray<FindingGroup> Create(ImmutableArray<Finding> findings) =>

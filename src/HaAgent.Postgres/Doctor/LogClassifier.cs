@@ -17,8 +17,8 @@ internal sealed partial class LogClassifier
 
     private readonly List<(LogRule Rule, Instant At, string Text)> _matches = [];
 
-    /// <summary>The last line without a label, which is the output of a command such as archive_command.</summary>
-    private string? _commandOutput;
+    /// <summary>The output of a command, or an unclassified error, that directly precedes the next message.</summary>
+    private string? _precedingText;
 
     /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
     public string? ArchiveError { get; private set; }
@@ -34,7 +34,7 @@ internal sealed partial class LogClassifier
         {
             if (Label().Match(line) is not { Success: true } label)
             {
-                _commandOutput = PrintableText.Excerpt(line, MaxMessageLength);
+                _precedingText = PrintableText.Excerpt(line, MaxMessageLength);
             }
             else if (line[label.Index..] is var text && Relevant().IsMatch(text))
             {
@@ -71,15 +71,21 @@ internal sealed partial class LogClassifier
 
     private void AddMessage(string text, IReadOnlyCollection<LogCondition> conditions, Instant now)
     {
-        var withOutput = _commandOutput is null ? text : $"{_commandOutput}; {text}";
-        _commandOutput = null;
+        var withOutput = _precedingText is null ? text : $"{_precedingText}; {text}";
+        _precedingText = null;
         if (text.Contains(":  archive command ", StringComparison.Ordinal))
         {
             ArchiveError = withOutput;
         }
         else if (Array.Find(LogRule.All, rule => conditions.Contains(rule.Condition) && rule.Matches(text)) is { } rule)
         {
-            _matches.Add((rule, now, rule.Kind == FindingCatalog.ReplicationFailed ? withOutput : text));
+            var followsItsCause =
+                rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
+            _matches.Add((rule, now, followsItsCause ? withOutput : text));
+        }
+        else if (text.StartsWith("ERROR:", StringComparison.Ordinal))
+        {
+            _precedingText = text;
         }
     }
 

@@ -81,9 +81,11 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "No space left on device",
             "temporary file size exceeds"
         ),
+        Repeated(QueriesFailing, "connections keep being cut", "unexpected EOF on client", "connection to client lost"),
         Repeated(QueriesFailing, "a sequence is exhausted", "nextval: reached"),
         Repeated(QueriesFailing, "statements keep timing out", "due to statement timeout", "due to lock timeout"),
         Repeated(QueriesFailing, "statements keep being denied", "ERROR:  permission denied", ": Permission denied"),
+        Repeated(WorkerFailing, "a background worker keeps failing", ") exited with exit code 1"),
         Repeated(RecoveryConflicts, "WAL replay keeps canceling queries", "due to conflict with recovery"),
         new(LogCondition.ServerDown, ServerError, "PostgreSQL has stopped with an error", "FATAL:  "),
     ];
@@ -110,7 +112,10 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
                 "Compare the client's settings with the role and with pg_hba.conf.",
                 commands.Query(ServerAccessChecks.ShowRules)
             ),
-            _ when Kind == WritesRefused => ("Check that the applications connect to the leader.", commands.List()),
+            _ when Kind == WritesRefused => (
+                "Check that the applications connect to the leader, and that none leaves a pooled session read-only.",
+                commands.List()
+            ),
             _ when Kind == RecoveryConflicts => (
                 "Turn on hot_standby_feedback, or raise max_standby_streaming_delay.",
                 commands.SetParameter("hot_standby_feedback", "on")

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Doctor;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Postgres;

@@ -21,6 +21,7 @@ public class LogClassifierTests
     [InlineData("LOG:  statement: SELECT 'PANIC:  x'", 50, "")]
     [InlineData("ERROR:  invalid input syntax for type integer: \"PANIC:  x\"", 50, "")]
     [InlineData(PrevLink, 50, "")]
+    [InlineData("LOG:  background worker \"apply\" (PID 7) exited with exit code 1", 5, "worker_failing")]
     public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)
     {
         Add(message, count, Healthy);
