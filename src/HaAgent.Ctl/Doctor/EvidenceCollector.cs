@@ -3,7 +3,7 @@ using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Dcs.Doctor;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;

@@ -101,7 +101,7 @@ public sealed partial class SecretRedactor(SettingSchema? schema = null)
     {
         var withoutUrlSecrets = UrlPath().Replace(UrlUser().Replace(text, Mask), "${key}" + Mask);
         var withoutSettings = ChangedSetting().Replace(withoutUrlSecrets, "${key}" + Mask);
-        return SecretMask.MaskCredentials(LabeledSecret().Replace(withoutSettings, "${key}" + Mask));
+        return CredentialMask.MaskCredentials(LabeledSecret().Replace(withoutSettings, "${key}" + Mask));
     }
 
     /// <summary>Removes the longest secrets first, because one secret can contain another.</summary>

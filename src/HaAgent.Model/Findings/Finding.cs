@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Findings;
@@ -71,7 +70,7 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
         };
 
         static string? CleanText(string? text) =>
-            text is null ? null : PrintableText.Excerpt(SecretMask.MaskCredentials(text), maxLength: 1000);
+            text is null ? null : PrintableText.Excerpt(CredentialMask.MaskCredentials(text), maxLength: 1000);
     }
 
     /// <summary>Returns the cause, the evidence and the detail as one clause.</summary>

@@ -103,7 +103,7 @@ internal sealed partial class LogClassifier
     [GeneratedRegex(@"\b[A-Z]{3,9}[0-9]?:  ")]
     private static partial Regex Label();
 
-    /// <summary>Excludes statements, which can contain any text, and what every start or stop tells clients.</summary>
+    /// <summary>Excludes statements, which can contain any text, and the messages of every start and stop.</summary>
     [GeneratedRegex(
         """
             \A(LOG|ERROR|FATAL|PANIC):\s\s

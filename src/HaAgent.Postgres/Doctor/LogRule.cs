@@ -94,7 +94,8 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
     public bool Matches(string message)
     {
         var (start, end) = (message.IndexOf('"', StringComparison.Ordinal), message.LastIndexOf('"'));
-        var unquoted = start < 0 ? message : message[..start] + (end > start ? message[end..] : "");
+        var rest = end > start ? message[end..] : "";
+        var unquoted = start < 0 ? message : message[..start] + rest;
         return Phrases.Any(phrase =>
             message.StartsWith(phrase, StringComparison.Ordinal) || unquoted.Contains(phrase, StringComparison.Ordinal)
         );

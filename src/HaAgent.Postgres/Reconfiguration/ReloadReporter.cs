@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
@@ -116,7 +117,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     {
         if (name == "primary_conninfo")
         {
-            return SecretMask.MaskConnectionString(value);
+            return CredentialMask.MaskConnectionString(value);
         }
 
         // A command or any parameter of an extension may contain a secret.

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.Control;
@@ -67,7 +68,7 @@ internal sealed partial class ExitReporter(ServerContext context)
 
     /// <summary>PostgreSQL quotes a failed command, such as <c>recovery_end_command</c>, with its arguments.</summary>
     private static string MaskSecrets(string line) =>
-        SecretMask.MaskCredentials(QuotedCommand().Replace(line, SecretMask.Text));
+        CredentialMask.MaskCredentials(QuotedCommand().Replace(line, SecretMask.Text));
 
     /// <summary>Returns the probable cause of the exit, followed by the relevant lines of the server log.</summary>
     /// <returns>

@@ -104,12 +104,12 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
     private static (string, string?) GetKey(Finding finding) => (finding.Id, finding.Member);
 
     [LoggerMessage(
-        EventId = 7000,
+        EventId = 7700,
         Level = LogLevel.Warning,
         Message = "Finding {Finding}. {Advice} Command: {Command}"
     )]
     private static partial void LogFinding(ILogger logger, Finding finding, string? advice, string? command);
 
-    [LoggerMessage(EventId = 7001, Level = LogLevel.Error, Message = "The findings could not be published")]
+    [LoggerMessage(EventId = 7701, Level = LogLevel.Error, Message = "The findings could not be published")]
     private static partial void LogInternalError(ILogger logger, Exception exception);
 }

@@ -1,7 +1,6 @@
 using HaAgent.Checks;
 using HaAgent.Core.State.Lease;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Doctor;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;

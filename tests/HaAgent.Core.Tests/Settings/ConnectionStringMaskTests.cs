@@ -1,4 +1,4 @@
-using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Core.Tests.Settings;
 
@@ -10,5 +10,5 @@ public class ConnectionStringMaskTests
     [InlineData(@"password = 'x \' y' sslpassword=x\ y host=a", "password = <masked> sslpassword=<masked> host=a")]
     [InlineData("postgres://r:x@a/db?password=x", "postgres://<masked>@a/db?password=<masked>")]
     public void MasksOnlyPasswords(string text, string expected) =>
-        Assert.Equal(expected, SecretMask.MaskConnectionString(text));
+        Assert.Equal(expected, CredentialMask.MaskConnectionString(text));
 }

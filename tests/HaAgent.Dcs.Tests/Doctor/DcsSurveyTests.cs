@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Consul.Doctor;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Doctor;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Model.Findings;
 using HaAgent.Testing;

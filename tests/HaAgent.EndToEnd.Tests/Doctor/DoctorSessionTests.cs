@@ -9,7 +9,7 @@ public class DoctorSessionTests : DoctorTestBase
     private const string ReadOnly = "default_transaction_read_only";
 
     [Fact]
-    public async Task NamesAndCures_ReadOnlyPrimary_MissingLibrary_AndBlockedReplay()
+    public async Task NamesAndCures_ReadOnlyPrimaryMissingLibraryAndBlockedReplay()
     {
         var settings = Json("""{"postgresql": {"parameters": {"max_standby_streaming_delay": -1}}}""");
         var leader = await StartAsync(

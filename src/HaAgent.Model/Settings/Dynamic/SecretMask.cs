@@ -16,7 +16,7 @@ public static partial class SecretMask
     /// <summary>
     /// The mask that replaces a secret. This text is a syntax error in a shell, so it can never run as a command.
     /// </summary>
-    public const string Text = "<masked>";
+    public const string Text = CredentialMask.Text;
 
     private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
 
@@ -52,16 +52,6 @@ public static partial class SecretMask
 
         return command;
     }
-
-    /// <summary>Masks the credentials in URLs, and the rest of a line after a key such as <c>password=</c>.</summary>
-    public static string MaskCredentials(string text) =>
-        SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
-
-    /// <summary>
-    /// Masks the passwords in a libpq connection string or URI. In a URI, the user name is masked too.
-    /// </summary>
-    public static string MaskConnectionString(string text) =>
-        ConnectionSecret().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
     /// <summary>
     /// Replaces each masked value that a client has sent back with the real value from the stored document.
@@ -105,7 +95,7 @@ public static partial class SecretMask
         }
 
         var isUnknownArgument = IsMethodOption(path) && !HarmlessArgument().IsMatch(text);
-        return isUnknownArgument || IsSecret(path, text) ? Text : MaskCredentials(text);
+        return isUnknownArgument || IsSecret(path, text) ? Text : CredentialMask.MaskCredentials(text);
     }
 
     /// <summary>The name of an extension's parameter does not reveal whether its value is a secret.</summary>
@@ -202,16 +192,4 @@ public static partial class SecretMask
 
     [GeneratedRegex(@"pass(word|wd|phrase)|secret|token|credential|(key|pass|pwd|conninfo|connstring|dsn)\z", AnyCase)]
     private static partial Regex SecretKey();
-
-    [GeneratedRegex(@"(?<key>(pass(word|wd|phrase)|pwd|secret|token|_key)\w{0,32}\s{0,8}=).*", AnyCase)]
-    private static partial Regex SecretAssignment();
-
-    [GeneratedRegex(@"(?<=://)[^\s/]+(?=@)")]
-    private static partial Regex UrlCredentials();
-
-    [GeneratedRegex(
-        @"(?<key>(password|secret|_key)\s*=\s*)('(\\.|[^'\\])*'?|(\\.|\S)*)",
-        AnyCase | RegexOptions.Singleline
-    )]
-    private static partial Regex ConnectionSecret();
 }

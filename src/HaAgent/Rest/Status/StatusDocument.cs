@@ -7,7 +7,6 @@ using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
 
@@ -76,12 +75,12 @@ internal static class StatusDocument
         {
             ["version"] = ProductVersion.Current,
             ["rule"] = status.RuleId,
-            ["reason"] = SecretMask.MaskCredentials(status.ReasonText),
+            ["reason"] = CredentialMask.MaskCredentials(status.ReasonText),
             ["process"] = ProcessToken,
             [PeerStatusParser.ClusterTimelineKey] = status.ClusterTimeline.Value,
             ["timing"] = BuildTiming(status),
             ["may_not_lead"] = status.IneligibilityReason,
-            ["problem"] = status.Problem is { } problem ? SecretMask.MaskCredentials(problem) : null,
+            ["problem"] = status.Problem is { } problem ? CredentialMask.MaskCredentials(problem) : null,
             [PeerStatusParser.WriteFaultKey] =
                 status.WriteFault == WriteFault.None ? null : status.WriteFault.ToLabel(),
             [PeerStatusParser.BoundByPromiseKey] = JsonText.Flag(

@@ -115,10 +115,11 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
     private Finding? CheckLimit(HaProxyStatistic row, IEnumerable<HaProxyBackend> backends)
     {
         var check = backends.FirstOrDefault(backend => backend.Name == row.Proxy)?.Check;
+        var severity = check is { SelectsLeader: true } ? Severity.Critical : Severity.Warning;
         return check is null && !row.IsTcpFrontend
             ? null
             : FindingCatalog.HaProxyFull.Create(
-                check is { SelectsLeader: true } ? Severity.Critical : Severity.Warning,
+                severity,
                 $"{_name} has reached maxconn for {row.Proxy}/{row.Name}, so new clients wait",
                 $"{row.Sessions} sessions",
                 "Close unused connections, or raise maxconn in haproxy.cfg.",

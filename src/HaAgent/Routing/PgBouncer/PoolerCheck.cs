@@ -179,6 +179,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
     private Finding ReportWait(PoolUsage pool, PoolerAddress server)
     {
         var waits = $"{pool.WaitingClients} clients of {pool.Database} have waited up to {pool.MaxWaitSeconds} s";
+        var severity = pool.MaxWaitSeconds >= CriticalWaitSeconds ? Severity.Critical : Severity.Warning;
         return pool.Servers == 0
             ? FindingCatalog.PoolerNoServer.Critical(
                 $"{Name} cannot log in to PostgreSQL at {server}, or is paused as a whole",
@@ -187,7 +188,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
                 AdviceCommands.ShowPoolerStatus()
             )
             : FindingCatalog.PoolerClientsWaiting.Create(
-                pool.MaxWaitSeconds >= CriticalWaitSeconds ? Severity.Critical : Severity.Warning,
+                severity,
                 $"a pool of {Name} is exhausted",
                 $"all {pool.Servers} server connections are in use; {waits}",
                 "End the sessions that hold the server connections, or raise pool_size.",

@@ -1,7 +1,6 @@
-using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Findings;
 
-namespace HaAgent.Dcs.Doctor;
+namespace HaAgent.Dcs.Contracts;
 
 /// <summary>Judges a survey of the DCS.</summary>
 /// <param name="name">The product name of the DCS.</param>
