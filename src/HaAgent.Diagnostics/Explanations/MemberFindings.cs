@@ -47,7 +47,7 @@ internal static class MemberFindings
                 AdviceCommands.ShowAgentLog()
             ),
             { State: not "running" } => FindingCatalog.ServerDown.Critical(
-                report.State == "unknown" ? "PostgreSQL does not respond to its agent" : "PostgreSQL is not running",
+                report.State == "unknown" ? "PostgreSQL does not respond to its agent" : "PostgreSQL is not in service",
                 $"state \"{report.State}\"{(report.Reason is { } reason ? $": {reason.TrimEnd('.')}" : "")}",
                 "See what the agent is doing about it.",
                 commands.Why()

@@ -13,6 +13,9 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowAgentStatus() => "systemctl status haagent";
 
+    public static string Promote(string pgCtl, string dataDirectory) =>
+        $"{ShellArguments.Quote(pgCtl)} promote -D {ShellArguments.Quote(dataDirectory)}";
+
     public static string ShowKernelLog() => "journalctl -k -n 100";
 
     public static string ShowClock() => "timedatectl status";

@@ -1,7 +1,7 @@
-using HaAgent.Postgres.Parameters;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
@@ -45,7 +45,7 @@ public sealed class LogChecks
         return _classifier
             .GetFindings(member.Commands, _context.Now)
             .Append(CheckLibraries(member, startError))
-            .Append(CheckPausedBootstrap(member))
+            .Append(CheckPausedBootstrap())
             .OfType<Finding>();
     }
 
@@ -94,13 +94,13 @@ public sealed class LogChecks
             .ForRole(member.IsLeader);
     }
 
-    private Finding? CheckPausedBootstrap(CheckedMember member) =>
+    private Finding? CheckPausedBootstrap() =>
         _context.PausedBootstrap is { } paused && PostmasterPidFile.TryRead(_context.DataDirectory)?.Pid == paused.Pid
             ? FindingCatalog.BootstrapPaused.Critical(
                 "the custom bootstrap has paused at its recovery target",
                 "the server accepts read-only connections with the passwords of the backup",
-                "Check the restored data, and then complete the bootstrap.",
-                member.Commands.Query(PostgresQueries.ResumeReplay)
+                "Check the data. Then call pg_wal_replay_resume(), or promote it as the agent's user.",
+                AdviceCommands.Promote(_context.Configuration.GetToolPath("pg_ctl"), _context.DataDirectory)
             )
             : null;
 }

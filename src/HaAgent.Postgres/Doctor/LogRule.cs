@@ -82,6 +82,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "temporary file size exceeds"
         ),
         Repeated(QueriesFailing, "connections keep being cut", "unexpected EOF on client", "connection to client lost"),
+        Repeated(QueriesFailing, "a published table has no replica identity", "does not have a replica identity"),
         Repeated(QueriesFailing, "a sequence is exhausted", "nextval: reached"),
         Repeated(QueriesFailing, "statements keep timing out", "due to statement timeout", "due to lock timeout"),
         Repeated(QueriesFailing, "statements keep being denied", "ERROR:  permission denied", ": Permission denied"),

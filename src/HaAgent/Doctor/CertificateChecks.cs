@@ -42,7 +42,7 @@ internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider cl
         {
             yield return FindingCatalog.CertificateNotLoaded.Warning(
                 $"{file.Setting} {(file.Expiry is null ? "is unusable" : "has changed, but is not loaded")}",
-                file.Path,
+                evidence: null,
                 "Repair the certificate and its key before the next restart, and reload the member.",
                 context.Commands.Reload()
             ) with

@@ -117,7 +117,7 @@ public class DoctorCommandTests
         _replica["state"] = "stopped";
         _replica.Remove("xlog");
 
-        Assert.StartsWith("CRITICAL: server_down [n1]: PostgreSQL is not running", (await RunAsync()).Out, Ordinal);
+        Assert.StartsWith("CRITICAL: server_down [n1]: PostgreSQL is not in service", (await RunAsync()).Out, Ordinal);
     }
 
     [Theory]

@@ -132,7 +132,12 @@ public sealed class CustomMethodTests : DoctorTestBase
             Assert.DoesNotContain("haagentctl failover", text, StringComparison.Ordinal);
         }
 
-        await FollowAdviceAsync(report, "bootstrap_paused");
+        Assert.EndsWith(
+            $"pg_ctl promote -D {a.DataDirectory}",
+            report.GetCommand("bootstrap_paused"),
+            StringComparison.Ordinal
+        );
+        await a.RunPgCtlAsync("promote");
         await Cluster.WaitUntilStreamingAsync(b, LongTimeout);
 
         // pg_receivewal reports the next segment on its inherited output, after the agent that started it has exited.

@@ -71,7 +71,7 @@ public class SupportBundleTests : DoctorTestBase
         var overrides = Json(LocalSettings);
         overrides["ctl"] = null;
         Reload(b, b.Configuration with { LocalOverrides = overrides });
-        await WaitForProblemsAsync("critical reachability b: the REST API of a at .* the TLS handshake fails");
+        await WaitForProblemsAsync("warning peer_unreachable b: the REST API of a cannot be reached: TLS fails");
     }
 
     private static async Task PlantSecretsInLogsAsync(TestNode leader)

@@ -30,7 +30,7 @@ public class SwitchoverCheckTests : PoolerTestBase
         }
 
         Assert.Equal(postmaster, leader.FindPostmasterPid());
-        Assert.Contains($"blocks WAL replay on {blocked.Name}", await RunCtlAsync("why"), StringComparison.Ordinal);
+        Assert.Contains($"replay_blocked [{blocked.Name}]", await RunCtlAsync("why"), StringComparison.Ordinal);
         Assert.DoesNotContain("sales", await RunCtlAsync("events"), StringComparison.Ordinal);
         Assert.Contains(
             $"would choose {ready.Name},",
