@@ -38,6 +38,11 @@ public static class ClusterFindings
     public static IEnumerable<Finding> FindWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
     {
         var commands = new AdviceCommands(scope, NodeName.None);
+        var isOnlyFromHere =
+            reports.Count > 0
+            && reports.All(report =>
+                report.Findings?.All(finding => finding.Kind != FindingCatalog.DcsUnreachable) == true
+            );
         var primaries = reports.Where(report => report is { State: "running", Answer.InRecovery: false }).ToList();
         var primary = primaries switch
         {
@@ -64,8 +69,11 @@ public static class ClusterFindings
         return
         [
             primary,
-            FindingCatalog.DcsUnreachable.Critical(
-                "the DCS cannot be read",
+            FindingCatalog.DcsUnreachable.Create(
+                isOnlyFromHere ? Severity.Unknown : Severity.Critical,
+                isOnlyFromHere
+                    ? "the DCS cannot be read from here, but no member reports that"
+                    : "the DCS cannot be read",
                 error.TrimEnd('.'),
                 "Check that the DCS runs, and check the network and the DCS settings.",
                 commands.Doctor()

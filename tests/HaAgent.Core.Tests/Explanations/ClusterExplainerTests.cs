@@ -188,6 +188,21 @@ public class ClusterExplainerTests
     }
 
     [Fact]
+    public void LeavesTheFailoverUnknown_WhenOnlyTheReaderLacksTheDcs()
+    {
+        var fault = FindingCatalog.DcsUnreachable.Warning("", null, "", "");
+
+        Assert.Equal(AnswerKind.Unknown, GetAnswer(Healthy()));
+        Assert.Equal(AnswerKind.No, GetAnswer(Healthy().WithReport("b", report => report with { Findings = [fault] })));
+
+        static AnswerKind GetAnswer(ClusterSurvey survey) =>
+            ClusterExplainer
+                .ExplainWithoutDcs("demo", "", survey.Reports)
+                .Health.Answers[(int)Question.Failover]
+                .Answer;
+    }
+
+    [Fact]
     public void NamesRunningPrimary_WhenDcsIsUnavailable() =>
         Assert.Equal(
             "The DCS is unavailable, so the leader is unknown. a runs as primary.",
