@@ -160,7 +160,7 @@ internal static class HostileYaml
         .. ListSettingPaths("bootstrap", "method x.command initdb pg_hba post_init users"),
         .. ListSettingPaths("watchdog", "mode device safety_margin"),
         .. ListSettingPaths("tags", "nofailover failover_priority replicatefrom own"),
-        .. ListSettingPaths("haagent", "guard script_timeout client_addresses"),
+        .. ListSettingPaths("haagent", "guard script_timeout client_addresses client_database client_authentication"),
         .. ListSettingPaths("haagent.floating_ip", "address interface"),
         .. ListSettingPaths("haagent.diverged_wal", "dir max_size max_age required"),
     ];

@@ -10,6 +10,7 @@ using HaAgent.Ctl.Members;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -114,10 +115,12 @@ internal static class MaintenanceMode
         );
         await context.Terminal.Out.FlushAsync();
 
-        // Each agent publishes its pause flag within loop_wait. Allow one more second for the last write.
-        var loopWait = ClusterConfig.From(before).LoopWaitSeconds;
+        // Each agent publishes its pause flag within loop_wait. A timeout is a failure, so also allow for a slow DCS.
+        var config = ClusterConfig.From(before);
+        var retryTimeout = (int)(config.Settings ?? HaSettings.Default).RetryTimeout.TotalSeconds;
+        var timeout = config.LoopWaitSeconds + (context.IsPatronictl ? 0 : retryTimeout);
         string[] remaining = [];
-        for (var second = 0; second <= loopWait; second++)
+        for (var second = 0; second <= timeout; second++)
         {
             var cluster = await context.Dcs.ReadAsync();
             remaining =
@@ -139,7 +142,7 @@ internal static class MaintenanceMode
         context.Terminal.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"
+                $"{string.Join(", ", remaining)} members didn't recognized pause state after {timeout} seconds"
             )
         );
         context.MarkFailed();

@@ -65,7 +65,7 @@ internal static partial class MemberComparison
     public static IEnumerable<Finding> CompareParameters(IReadOnlyList<MemberEvidence> members, AdviceCommands commands)
     {
         var servers = members
-            .Where(member => member.Diagnosis?.Parameters is not null)
+            .Where(member => member.Diagnosis?.Parameters is not null && !member.Record.Tags.NoFailover)
             .ToDictionary(member => member.Name, member => member.Diagnosis!.Parameters!); // The filter excludes null.
 
         // A parameter with a pending restart differs until all members have restarted.

@@ -44,7 +44,7 @@ internal sealed class ExplanationText(bool useColor)
     {
         var headline = health.Problems is [var first, ..]
             ? first.Summary
-            : $"no problem was found in the cluster {cluster}";
+            : $"no problem was found in the cluster {cluster}{(health.Silenced.IsEmpty ? "" : ", except silenced ones")}";
 
         // Nagios takes the text after a vertical bar for performance data.
         AppendLine($"{GetLabel(health.Status, width: 0)}: ", headline.Replace('|', '/'));

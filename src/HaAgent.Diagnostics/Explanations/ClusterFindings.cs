@@ -24,7 +24,21 @@ public static class ClusterFindings
     public static Assessment Assess(ClusterSurvey survey) =>
         Assessment.Create(Find(survey), survey.Settings.SilencedFindings);
 
-    public static IEnumerable<Finding> Find(ClusterSurvey survey) =>
+    public static IEnumerable<Finding> Find(ClusterSurvey survey)
+    {
+        var isNoneReachable = survey.Reports.Length > 1 && survey.Reports.All(report => report.Error is not null);
+        if (isNoneReachable && !survey.Cluster.IsUnlocked)
+        {
+            var finding = FindingCatalog.MemberUnreachable.Unknown(
+                "no agent can be reached from here, although their keys are in the DCS",
+                survey.Reports[0].Error?.TrimEnd('.'),
+                "Check the network and the TLS settings of this host, and the certificates of the REST API.",
+                survey.GetCommands(NodeName.None).List()
+            );
+            return CheckDcsRecords(survey).Prepend(finding);
+        }
+
+        return
         [
             .. survey.Names.SelectMany(name => MemberFindings.Find(survey, name)),
             .. CheckDcsRecords(survey),
@@ -33,6 +47,7 @@ public static class ClusterFindings
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
         ];
+    }
 
     /// <inheritdoc cref="ClusterExplainer.ExplainWithoutDcs"/>
     public static IEnumerable<Finding> FindWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
@@ -253,8 +268,9 @@ public static class ClusterFindings
         };
         return from report in pending
             let changes = GetChanges(report).ToList()
+            let names = changes.Select(change => change.Name).DefaultIfEmpty("a parameter")
             let finding = FindingCatalog.PendingRestart.Warning(
-                $"a restart is pending for {string.Join(", ", changes.Select(change => change.Name).DefaultIfEmpty("a parameter"))}",
+                $"a restart is pending for {string.Join(", ", names)}",
                 changes.Count == 0
                     ? null
                     : string.Join(", ", changes.Select(change => $"{change.Old} to {change.New}")),

@@ -35,7 +35,7 @@ internal static class MemberFindings
         report switch
         {
             { Error: { } error } => FindingCatalog.MemberUnreachable.Critical(
-                "the agent does not respond",
+                "the agent does not respond on its REST port",
                 error.TrimEnd('.'),
                 "Check the member's host and agent, the network, and restapi.connect_address.",
                 AdviceCommands.ShowAgentStatus()

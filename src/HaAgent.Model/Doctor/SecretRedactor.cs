@@ -225,7 +225,7 @@ public sealed partial class SecretRedactor(SettingSchema? schema = null)
                 | certfile|keyfile|cafile|cacert|cert|sslcert|sslrootcert|sslcrl|dir|device|\w+_(file|dir)
                 | (pg_hba|pg_ident)\w*|encoding|locale|initdb|create_replica_methods?|replicatefrom|primary_slot_name
                 | synchronous_mode|failover_profile|on_pause_timeout|backends?|checkpoint|format|dateformat|kinds|file
-                | client_addresses
+                | client_addresses | client_database
             )\z
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture

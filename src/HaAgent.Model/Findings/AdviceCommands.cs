@@ -34,9 +34,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
         $"echo {ShellArguments.Quote(command)} | socat stdio "
         + ShellArguments.Quote(socket.StartsWith('/') ? socket : $"TCP:{socket}");
 
-    public static string TryClientAddress(string host, int port) =>
-        $"pg_isready -h {ShellArguments.Quote(host)} -p {port}";
-
     public static string ShowPortOwner(int port) => $"ss -ltnp sport = {port}";
 
     public static string RestartAgentAndServer() => "systemctl restart haagent";

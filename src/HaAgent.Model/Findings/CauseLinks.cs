@@ -7,7 +7,7 @@ internal static class CauseLinks
 {
     private static readonly Dictionary<FindingKind, FindingKind[]> Symptoms = new()
     {
-        [NoPrimary] = [WritesRefused, NotStreaming, NotChecked, NoFailoverCandidate],
+        [NoPrimary] = [WritesRefused, PoolerErrors, NotStreaming, NotChecked, NoFailoverCandidate],
         [PrimaryWithoutLock] = [NotCandidate],
         [MemberUnreachable] =
         [
@@ -44,8 +44,8 @@ internal static class CauseLinks
         [DcsDenied] = [DcsUnreachable],
         [DcsAlarm] = [DcsUnreachable, DcsQuota, MemberMissing, NoPrimary],
         [DcsLatency] = [DcsUnreachable, TimingMargin],
-        [ReadOnly] = [WritesRefused],
-        [ReadOnlyRole] = [WritesRefused],
+        [ReadOnly] = [WritesRefused, ClientLogin],
+        [ReadOnlyDefault] = [WritesRefused, ClientLogin],
         [CommitsWaiting] = [LockQueue, ConnectionsExhausted, PoolerClientsWaiting],
         [LockQueue] = [ConnectionsExhausted, IdleTransaction, PoolerClientsWaiting, QueriesFailing],
         [ConnectionsExhausted] = [PoolerClientsWaiting, RewindLogin, LoginsRefused, PoolerNoServer],
@@ -70,6 +70,7 @@ internal static class CauseLinks
             CommitsBlocked,
         ],
         [DelayedCandidate] = [ReplayLag],
+        [ReplayDelayed] = [NotStreaming, ReplicationStalled],
         [ArchiveFailing] = [DiskSpace],
         [UpstreamUnreachable] =
         [
@@ -84,7 +85,7 @@ internal static class CauseLinks
         [PoolerDown] = [HaProxyNoPrimary, FloatingIpNotListening, ClientAddressDown],
         [PoolerLogin] = [HaProxyNoPrimary],
         [PoolerNotRepointed] = [PoolerNotFollowing, HaProxyNoPrimary],
-        [PoolerNotFollowing] = [HaProxyNoPrimary, ClientAddressReplica, WritesRefused],
+        [PoolerNotFollowing] = [HaProxyNoPrimary, PoolerErrors, ClientAddressReplica, WritesRefused],
         [PoolerExhaustsServer] = [ConnectionsExhausted, PoolerNoServer, PoolerClientsWaiting],
         [HaProxyUnreachable] = [ClientAddressDown],
         [HaProxyNoPrimary] = [ClientAddressDown],
@@ -158,6 +159,12 @@ internal static class CauseLinks
         [ServerError] = [ServerDown],
         [ServerCrashed] = [ServerDown],
         [LoginsRefused] = [PoolerNoServer],
+        [PoolerErrors] = [ClientLogin],
+        [PoolerNoServer] = [PoolerErrors],
+        [PoolerClientsWaiting] = [PoolerErrors],
+        [PoolerPaused] = [PoolerErrors],
+        [PoolerFull] = [PoolerErrors],
+        [ClientAddressDown] = [ClientLogin],
     };
 
     public static IEnumerable<FindingKind> GetSymptoms(FindingKind cause) => Symptoms.GetValueOrDefault(cause, []);

@@ -14,8 +14,6 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
         (["pg_hba.conf"], new("pg_hba.conf does not allow it", "Add a rule for this member to postgresql.pg_hba.")),
         (["42501:"], new("the role lacks the REPLICATION or CONNECT privilege", Role)),
         (["28000:"], new("the role is missing or may not log in", Role)),
-        (["max_wal_senders"], new("max_wal_senders is reached", "Raise it, or end other replication connections.")),
-        (["53300:"], new("all connections are in use", "End idle sessions, or raise the limit.")),
         (
             ["may not execute"],
             new("the role lacks a privilege", "Grant it EXECUTE on pg_ls_dir, pg_stat_file and pg_read_binary_file.")

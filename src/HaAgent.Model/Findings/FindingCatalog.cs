@@ -87,12 +87,12 @@ public static class FindingCatalog
 
     // PostgreSQL's settings, sessions, slots and archive.
     public static readonly FindingKind ReadOnly = Add("read_only", Writes);
-    public static readonly FindingKind ReadOnlyRole = Add("read_only_role", Writes, Setup);
+    public static readonly FindingKind ReadOnlyDefault = Add("read_only_default", Writes, Setup);
     public static readonly FindingKind CommitsWaiting = Add("commits_waiting", Writes);
     public static readonly FindingKind LockQueue = Add("lock_queue", Writes);
     public static readonly FindingKind ConnectionsExhausted = Add("connections_exhausted", Writes);
     public static readonly FindingKind ConnectionLimit = Add("connection_limit", Writes);
-    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes);
+    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes, Setup);
     public static readonly FindingKind LibraryMissing = Add("library_missing", Writes);
     public static readonly FindingKind ConfigFileError = Add("config_file_error", Writes);
     public static readonly FindingKind IdleTransaction = Add("idle_transaction", Writes);
@@ -106,6 +106,7 @@ public static class FindingCatalog
     public static readonly FindingKind SlotLost = Add("slot_lost", Failover);
     public static readonly FindingKind ReplicationLimit = Add("replication_limit", Failover, Shared);
     public static readonly FindingKind ReplayBlocked = Add("replay_blocked", Failover);
+    public static readonly FindingKind ReplayDelayed = Add("replay_delayed", Failover, Setup);
     public static readonly FindingKind DelayedCandidate = Add("delayed_candidate", Failover);
     public static readonly FindingKind ParameterOverridden = Add("parameter_overridden", Failover);
     public static readonly FindingKind ArchiveFailing = Add("archive_failing", Restore, Decisive);
@@ -125,6 +126,7 @@ public static class FindingCatalog
     public static readonly FindingKind DnsLookup = Add("dns_lookup", Failover);
 
     // The paths of the applications.
+    public static readonly FindingKind PoolerErrors = Add("pooler_errors", Writes);
     public static readonly FindingKind PoolerDown = Add("pooler_down", Writes);
     public static readonly FindingKind PoolerLogin = Add("pooler_login", Failover);
     public static readonly FindingKind PoolerNotRepointed = Add("pooler_not_repointed", Writes);
@@ -149,6 +151,7 @@ public static class FindingCatalog
     public static readonly FindingKind FloatingIpSubnet = Add("floating_ip_subnet", Writes, Setup);
     public static readonly FindingKind ClientAddressDown = Add("client_address_down", Writes);
     public static readonly FindingKind ClientAddressReplica = Add("client_address_replica", Writes);
+    public static readonly FindingKind ClientLogin = Add("client_login", Writes);
 
     // The hosts, and the protection of the cluster.
     public static readonly FindingKind DiskReadOnly = Add("disk_read_only", Writes);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
@@ -19,10 +18,8 @@ public static class SilenceSchema
             Scalar.Where(id => FindingCatalog.Find(id) is not null, "is not an ID in docs/reference/findings.md")
         );
 
-    internal static ImmutableArray<string> ReadIds(JsonObject document) =>
-        ImmutableArray.CreateRange(
-            from entry in (document["haagent"] as JsonObject)?["silence"] as JsonObject ?? []
-            where entry.Value is not null && ValueParsers.ParseBool(entry.Value) != false
-            select entry.Key
-        );
+    internal static IEnumerable<string> ReadIds(JsonObject document) =>
+        from entry in (document["haagent"] as JsonObject)?["silence"] as JsonObject ?? []
+        where entry.Value is not null && ValueParsers.ParseBool(entry.Value) != false
+        select entry.Key;
 }

@@ -104,7 +104,7 @@ public sealed class DiskChecks
             ("tables and indexes", "base"),
             ("temporary files of queries", "base/pgsql_tmp"),
             ("spill files of logical slots", "pg_replslot"),
-            ("PostgreSQL's logs", Path.GetDirectoryName(_context.FindCollectorLog()) ?? "log"),
+            ("PostgreSQL's logs", Path.GetDirectoryName(_context.FindCollectorLog(anyFormat: true)) ?? "log"),
             .. (tablespaces.Exists ? tablespaces.GetDirectories() : []).Select(link => ("a tablespace", link.FullName)),
         ];
         var areas =

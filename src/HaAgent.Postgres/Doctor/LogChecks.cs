@@ -14,7 +14,7 @@ public sealed class LogChecks
     private const string Preload = "shared_preload_libraries";
 
     private readonly ServerContext _context;
-    private readonly LogClassifier _classifier = new();
+    private readonly LogClassifier _classifier = new(LogRule.Server);
     private List<LogTail> _files = [];
 
     internal LogChecks(ServerContext context) => _context = context;
@@ -52,7 +52,11 @@ public sealed class LogChecks
     private List<string> ReadNewLines()
     {
         // A stopped server names no file of the logging collector, but its last messages are in the previous one.
-        string?[] paths = [_context.Options.PostmasterLog, _context.FindCollectorLog() ?? _files.LastOrDefault()?.Path];
+        string?[] paths =
+        [
+            _context.Options.PostmasterLog,
+            _context.FindCollectorLog(anyFormat: true) ?? _files.LastOrDefault()?.Path,
+        ];
         _files =
         [
             .. paths
@@ -67,7 +71,7 @@ public sealed class LogChecks
     private bool IsLoginOfMember(string line) =>
         !line.Contains("primary server", StringComparison.Ordinal)
         && new[] { _context.Options.Replication, _context.Options.Rewind }.Any(user =>
-            line.Contains($"user \"{user.Username}\"", StringComparison.Ordinal)
+            line.Contains($"\"{user.Username}\"", StringComparison.Ordinal)
         );
 
     private Finding? CheckLibraries(CheckedMember member, string? startError)

@@ -6,7 +6,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Postgres.Doctor;
 
 /// <summary>Turns the recent messages of the server into findings. Not thread-safe.</summary>
-internal sealed partial class LogClassifier
+internal sealed partial class LogClassifier(LogRule[] rules)
 {
     private const int MinRepetitions = 5;
     private const int MaxMessageLength = 400;
@@ -32,13 +32,13 @@ internal sealed partial class LogClassifier
         );
         foreach (var line in lines.Where(line => line is [not '\t', ..]))
         {
-            if (Label().Match(line) is not { Success: true } label)
+            if (FindMessage(line) is not { } message)
             {
                 _precedingText = PrintableText.Excerpt(line, MaxMessageLength);
             }
-            else if (line[label.Index..] is var text && Relevant().IsMatch(text))
+            else if (Relevant().IsMatch(message))
             {
-                AddMessage(PrintableText.Excerpt(text, MaxMessageLength), conditions, now);
+                AddMessage(message, conditions, now);
             }
         }
     }
@@ -46,11 +46,11 @@ internal sealed partial class LogClassifier
     public IEnumerable<Finding> GetFindings(AdviceCommands commands, Instant now)
     {
         var current =
-            from rule in LogRule.All
+            from rule in rules
             let matches = _matches.FindAll(match => match.Rule == rule)
             where matches.Count >= GetMinCount(rule)
             where rule.Condition == LogCondition.Once || now < matches[^1].At + MaxPause
-            select (Rule: rule, matches.Count, matches[^1].Text);
+            select (Rule: rule, matches.Count, matches[^1].At, matches[^1].Text);
 
         // A replica that cannot connect also logs the end of its own WAL, so only the first reason counts.
         return from found in current.DistinctBy(found =>
@@ -59,7 +59,7 @@ internal sealed partial class LogClassifier
             let advice = found.Rule.Advise(commands)
             let finding = found.Rule.Kind.Warning(
                 found.Rule.Cause,
-                $"recent log messages: {found.Count}",
+                $"log messages: {found.Count}, the last read {(now - found.At).TotalSeconds:0} s ago",
                 advice.Advice,
                 advice.Command
             )
@@ -69,15 +69,27 @@ internal sealed partial class LogClassifier
             };
     }
 
-    private void AddMessage(string text, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    /// <summary>Returns the severity and the message of a line as in a plain log, or null if it has none.</summary>
+    private static string? FindMessage(string line)
     {
+        var match = Message().Match(line);
+        var quoted = match
+            .Groups["quoted"]
+            .Value.Replace("\"\"", "\"", StringComparison.Ordinal)
+            .Replace("\\\"", "\"", StringComparison.Ordinal);
+        return match.Success ? $"{match.Groups["severity"]}:  {match.Groups["plain"]}{quoted}" : null;
+    }
+
+    private void AddMessage(string message, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    {
+        var text = PrintableText.Excerpt(message, MaxMessageLength);
         var withOutput = _precedingText is null ? text : $"{_precedingText}; {text}";
         _precedingText = null;
         if (text.Contains(":  archive command ", StringComparison.Ordinal))
         {
             ArchiveError = withOutput;
         }
-        else if (Array.Find(LogRule.All, rule => conditions.Contains(rule.Condition) && rule.Matches(text)) is { } rule)
+        else if (Array.Find(rules, rule => conditions.Contains(rule.Condition) && rule.Matches(message)) is { } rule)
         {
             var followsItsCause =
                 rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
@@ -100,8 +112,16 @@ internal sealed partial class LogClassifier
             _ => 1,
         };
 
-    [GeneratedRegex(@"\b[A-Z]{3,9}[0-9]?:  ")]
-    private static partial Regex Label();
+    /// <summary>Matches the formats stderr, with or without a SQLSTATE, csvlog and jsonlog.</summary>
+    [GeneratedRegex(
+        """
+            \b(?<severity>[A-Z]{3,9}[0-9]?):\s\s([0-9A-Z]{2}[0-9P][0-9A-Z]{2}:\s)?(?<plain>.*)
+            | ,(?<severity>[A-Z]{3,7}[0-9]?),[0-9A-Z]{5},"(?<quoted>([^"]|"")*)
+            | "error_severity":"(?<severity>\w+)",("state_code":"\w+",)?"message":"(?<quoted>([^"\\]|\\.)*)
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Message();
 
     /// <summary>Excludes statements, which can contain any text, and the messages of every start and stop.</summary>
     [GeneratedRegex(

@@ -16,13 +16,13 @@ internal enum LogCondition
     Repeated,
 }
 
-/// <summary>Classifies messages in PostgreSQL's log. Only messages in English are recognized.</summary>
+/// <summary>Classifies log messages. Only messages in English are recognized.</summary>
 /// <param name="Cause">The public text, which contains no part of the message.</param>
 /// <param name="Phrases">A message matches if it contains one of them, counting from its severity label.</param>
 internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string Cause, params string[] Phrases)
 {
     /// <summary>The first match wins, so specific rules come before general ones.</summary>
-    public static readonly LogRule[] All =
+    public static readonly LogRule[] Server =
     [
         Stalled(WalRemoved, "the upstream server has removed WAL that this replica needs", "has already been removed"),
         Stalled(WalMismatch, "the data belongs to another cluster", "system identifier differs"),
@@ -91,11 +91,21 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         new(LogCondition.ServerDown, ServerError, "PostgreSQL has stopped with an error", "FATAL:  "),
     ];
 
+    public static readonly LogRule[] Pooler =
+    [
+        Repeated(PoolerErrors, "PgBouncer has run out of file descriptors", "Too many open files"),
+        Repeated(PoolerErrors, "PgBouncer keeps failing to log in to PostgreSQL", "server login"),
+        Repeated(PoolerErrors, "PgBouncer keeps refusing logins", "authentication failed", "no such ", "rejected"),
+        Repeated(PoolerErrors, "PgBouncer keeps sending errors to clients", "pooler error: "),
+    ];
+
     /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
     public bool Matches(string message)
     {
         var (start, end) = (message.IndexOf('"', StringComparison.Ordinal), message.LastIndexOf('"'));
-        var rest = end > start ? message[end..] : "";
+
+        // A client that has not logged in can put a quotation mark into the message that refuses it.
+        var rest = end > start && !message.StartsWith("FATAL:", StringComparison.Ordinal) ? message[end..] : "";
         var unquoted = start < 0 ? message : message[..start] + rest;
         return Phrases.Any(phrase =>
             message.StartsWith(phrase, StringComparison.Ordinal) || unquoted.Contains(phrase, StringComparison.Ordinal)
@@ -115,7 +125,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
                 commands.Query(ServerAccessChecks.ShowRules)
             ),
             _ when Kind == WritesRefused => (
-                "Check that the applications connect to the leader, and that none leaves a pooled session read-only.",
+                "Check that the applications connect to the leader. If they do, run RECONNECT in PgBouncer.",
                 commands.List()
             ),
             _ when Kind == RecoveryConflicts => (
@@ -127,7 +137,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
                 commands.List()
             ),
             _ when Kind == ServerCrashed => ("Check the host's memory and disks.", AdviceCommands.ShowKernelLog()),
-            _ => ("Remove the cause in PostgreSQL's message, which doctor quotes.", commands.Doctor()),
+            _ => ("Remove the cause in the log message, which doctor quotes.", commands.Doctor()),
         };
 
     private static LogRule Stalled(FindingKind kind, string cause, params string[] phrases) =>

@@ -76,6 +76,9 @@ public sealed class LoginProbe
             return (e as PostgresException)?.SqlState switch
             {
                 PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown => null,
+
+                // The members may probe at the same time, and the server reports its limits itself.
+                PostgresErrorCodes.TooManyConnections => null,
                 PostgresErrorCodes.InvalidAuthorizationSpecification when isStandby && DoRulesDependOnRole() => null,
                 _ => SqlErrors.Describe(e),
             };

@@ -19,7 +19,12 @@ public sealed class ServerChecker
         StorageChecks.Slots,
     ];
 
-    private static readonly SqlCheck[] OnStandby = [.. OnEveryServer, SessionChecks.BlockedReplay];
+    private static readonly SqlCheck[] OnStandby =
+    [
+        .. OnEveryServer,
+        SessionChecks.BlockedReplay,
+        SessionChecks.DelayedReplay,
+    ];
 
     private static readonly SqlCheck[] OnPrimary =
     [
@@ -39,6 +44,7 @@ public sealed class ServerChecker
     private static readonly SqlCheck[] OfFiles =
     [
         StorageChecks.Checksums,
+        SettingChecks.UnreadLog,
         SettingChecks.RiskyValues,
         SettingChecks.Overrides,
         SettingChecks.PendingRestart,

@@ -62,7 +62,7 @@ internal static class SessionChecks
         "Set a new password and expiry date. If the role is no longer used, drop it or make it NOLOGIN.",
         """
         SELECT false, format('the password of the role %s has expired', rolname), 'VALID UNTIL ' || rolvaliduntil,
-               format('ALTER ROLE %I VALID UNTIL %L', rolname, current_date + 7)
+               'SELECT rolname, rolvaliduntil FROM pg_roles WHERE rolvaliduntil < now()'
           FROM pg_authid WHERE rolcanlogin AND rolpassword IS NOT NULL AND rolvaliduntil < now()
          ORDER BY rolvaliduntil DESC
         """
@@ -71,6 +71,7 @@ internal static class SessionChecks
     /// <remarks>
     /// Only one queue is followed to its head, because <c>pg_blocking_pids</c> locks the whole lock table. A head that
     /// has just run a statement may only have waited its turn for a hot row. PID 0 is a prepared transaction.
+    /// Outside a transaction, a session can only hold an advisory lock, for which a few spare workers normally wait.
     /// </remarks>
     public static readonly SqlCheck LockQueue = SqlCheck.FromRows(
         FindingCatalog.LockQueue,
@@ -88,6 +89,7 @@ internal static class SessionChecks
                    FROM queue JOIN pg_stat_activity a USING (pid)
                   WHERE wait_event_type IS DISTINCT FROM 'Lock'
                     AND (state_change < now() - interval '5 s' OR xact_start < now() - interval '1 min')
+                    AND (xact_start IS NOT NULL OR (SELECT count(*) >= 5 FROM waiting))
                  UNION ALL
                  SELECT '-infinity', 'a prepared transaction', 'see pg_prepared_xacts', 'TABLE pg_prepared_xacts', NULL
                    FROM queue WHERE pid = 0)
@@ -123,6 +125,19 @@ internal static class SessionChecks
         SELECT false, format('a query of %s blocks WAL replay', {PostgresQueries.SessionName}), {SessionColumns}
           FROM (SELECT a.* {PostgresQueries.FromReplayBlockers} LIMIT 1) a
          WHERE (a.xact_start > now() - interval '5 s') IS NOT TRUE
+        """
+    );
+
+    public static readonly SqlCheck DelayedReplay = SqlCheck.FromRows(
+        FindingCatalog.ReplayDelayed,
+        "Wait. This is normal after a restart of a delayed replica.",
+        """
+        SELECT false, 'the delayed replica streams again only when it has replayed its local WAL',
+               'recovery_min_apply_delay is ' || current_setting('recovery_min_apply_delay'),
+               'SELECT pg_last_xact_replay_timestamp()'
+          FROM pg_stat_get_activity(NULL)
+        HAVING bool_or(wait_event = 'RecoveryApplyDelay') AND NOT bool_or(backend_type = 'walreceiver')
+           AND current_setting('primary_conninfo') <> ''
         """
     );
 

@@ -37,15 +37,25 @@ internal static class SettingChecks
         FindingCatalog.ReadOnly,
         $"""
         SELECT quote_ident(rolname), quote_ident(datname),
-               EXISTS (SELECT FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = setrole
-                          AND deptype = 'o')
+               setrole = 0 AND (setdatabase = 0 OR NOT EXISTS (
+                   SELECT FROM pg_database WHERE oid <> setdatabase AND datname <> 'postgres' AND NOT datistemplate))
           FROM pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
           LEFT JOIN pg_authid r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase
          WHERE substring(item FROM '^{ReadOnly}=(.*)') ~* {TruePattern}
            AND rolcanlogin IS NOT FALSE AND datistemplate IS NOT TRUE
-         ORDER BY setrole <> 0, 3 DESC, 1, 2
+         ORDER BY 3 DESC, setrole <> 0, 1, 2
         """,
-        (row, member) => JudgeReadOnlyDefault((string?)row[0], (string?)row[1], ownsObjects: row[2] is true, member)
+        (row, member) => JudgeReadOnlyDefault((string?)row[0], (string?)row[1], affectsAll: row[2] is true, member)
+    );
+
+    public static readonly SqlCheck UnreadLog = new(
+        FindingCatalog.QueriesFailing,
+        """
+        SELECT name FROM pg_settings
+         WHERE (name = 'log_destination' AND setting !~* 'stderr|csvlog|jsonlog')
+            OR (name = 'lc_messages' AND setting !~ '^(C|POSIX|en|$)')
+        """,
+        (row, _) => FindingCatalog.QueriesFailing.Ok($"the errors of clients are not checked, because of {row[0]}")
     );
 
     public static readonly SqlCheck RiskyValues = new(
@@ -153,7 +163,7 @@ internal static class SettingChecks
             != member.Configuration.GetParameters(isPrimary: true).GetValueOrDefault(name);
 
     /// <param name="role">Quoted for SQL, like <paramref name="database"/>. Null stands for all.</param>
-    private static Finding JudgeReadOnlyDefault(string? role, string? database, bool ownsObjects, CheckedMember member)
+    private static Finding JudgeReadOnlyDefault(string? role, string? database, bool affectsAll, CheckedMember member)
     {
         var target = (role, database) switch
         {
@@ -162,12 +172,12 @@ internal static class SettingChecks
             _ => $"ROLE {role} IN DATABASE {database}",
         };
 
-        // A role that owns nothing is usually meant for reports.
-        return (role is null || ownsObjects ? FindingCatalog.ReadOnly : FindingCatalog.ReadOnlyRole).Create(
-            role is null ? Severity.Critical : Severity.Warning,
+        // A role for reports, or one of several databases, is often read-only on purpose.
+        return (affectsAll ? FindingCatalog.ReadOnly : FindingCatalog.ReadOnlyDefault).Create(
+            affectsAll ? Severity.Critical : Severity.Warning,
             $"{ReadOnly} is on for {target}",
             evidence: null,
-            "Reset it unless it is intended. Open sessions, including those of a pooler, must then reconnect.",
+            "Reset it unless it is intended. Open sessions must then reconnect; in PgBouncer, run RECONNECT.",
             member.Commands.Query($"BEGIN READ WRITE; ALTER {target} RESET {ReadOnly}; COMMIT")
         );
     }

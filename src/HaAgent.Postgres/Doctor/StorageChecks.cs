@@ -58,7 +58,7 @@ internal static partial class StorageChecks
         SELECT false, format('%s is reached, so a further replica or base backup would be refused', name),
                format('%s of %s', used, current_setting(name)), next_step
           FROM (SELECT 'max_wal_senders', count(*), 'TABLE pg_stat_replication'
-                  FROM pg_stat_get_wal_senders() WHERE pid <> pg_backend_pid()
+                  FROM pg_stat_get_wal_senders() WHERE state <> 'startup'
                 UNION ALL
                 SELECT 'max_replication_slots', count(*), 'TABLE pg_replication_slots' FROM pg_get_replication_slots()
                ) limits (name, used, next_step)
@@ -135,7 +135,8 @@ internal static partial class StorageChecks
         };
         if (kind is null)
         {
-            return member.IsLeader ? FindingCatalog.ArchiveFailing.Ok($"WAL archiving is on, and {progress}") : null;
+            var fact = $"WAL archiving is on, and {progress}; base backups are not checked";
+            return member.IsLeader ? FindingCatalog.ArchiveFailing.Ok(fact) : null;
         }
 
         return kind.Create(

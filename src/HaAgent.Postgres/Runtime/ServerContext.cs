@@ -202,13 +202,16 @@ internal sealed class ServerContext : IDisposable
         return ConnInfo.PrepareForTool(options, Options.PassFile);
     }
 
-    /// <summary>Returns the file to which the logging collector writes plain text, or null if there is none.</summary>
-    public string? FindCollectorLog() =>
+    /// <summary>Returns the file to which the logging collector writes, or null if there is none.</summary>
+    /// <param name="anyFormat">Whether a file in CSV or JSON will do if there is none in plain text.</param>
+    public string? FindCollectorLog(bool anyFormat = false) =>
         LogTail
             .ReadEnd(Path.Combine(DataDirectory, "current_logfiles"))
             .Split('\n')
-            .Select(line => line.Split(' ', 2) is ["stderr", var path] ? Path.Combine(DataDirectory, path) : null)
-            .FirstOrDefault(path => path is not null);
+            .Select(line => line.Split(' ', 2))
+            .Where(fields => fields is [var format, _] && (anyFormat || format == "stderr"))
+            .Select(fields => Path.Combine(DataDirectory, fields[1]))
+            .FirstOrDefault();
 
     /// <summary>The last postmaster that paused at the recovery target of a custom bootstrap, or null.</summary>
     public PostmasterPidFile? PausedBootstrap { get; set; }

@@ -31,7 +31,7 @@ public sealed class UserCredentials
     /// <exception cref="ConfigurationException">
     /// A value is invalid, or cannot be written to a password file or connection string.
     /// </exception>
-    internal static UserCredentials Read(JsonNode? section, string setting)
+    public static UserCredentials Read(JsonNode? section, string setting)
     {
         var user = new SettingValues(section, setting);
         var options =
@@ -55,7 +55,7 @@ public sealed class UserCredentials
 /// <summary>
 /// Declares the settings of a database user. Other values than these would prevent replicas from connecting.
 /// </summary>
-internal static class UserSchema
+public static class UserSchema
 {
     private static readonly SettingType<string> Value = Text.Where(
         text => !text.AsSpan().ContainsAny('\n', '\r', '\0'),

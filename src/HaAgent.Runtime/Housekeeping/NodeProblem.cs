@@ -40,7 +40,7 @@ internal static class NodeProblem
                 ?? FindPauseProblem(view),
             FindSyncProblem(view, commands),
             FindUnusedSlots(view, commands),
-            FindLogicalSlotProblem(view, commands),
+            FindLogicalSlotProblem(view),
             .. FindAgentProblems(view, commands),
         ];
         return [.. findings.OfType<Finding>().Select(finding => finding.From(view.Self))];
@@ -303,7 +303,7 @@ internal static class NodeProblem
             return ReplicationStalled.Warning(cause, null, "Restart it, unless the agent does.", commands.Restart());
         }
 
-        const string Advice = "Let doctor look for the cause.";
+        const string Advice = "Check the upstream server and restore_command.";
         if (StalledStartup.Describe(view) is { } stalled)
         {
             return StartupStalled.Critical(stalled, null, Advice, commands.Doctor()).ForRole(!view.HasOtherLeader());
@@ -383,13 +383,13 @@ internal static class NodeProblem
             : null;
     }
 
-    private static Finding? FindLogicalSlotProblem(NodeView view, AdviceCommands commands) =>
+    private static Finding? FindLogicalSlotProblem(NodeView view) =>
         DescribeLogicalSlot(view) is { } cause
             ? SlotNotReady.Warning(
                 cause,
                 evidence: null,
                 "Check the slot's name, database and plugin, wal_level and hot_standby_feedback.",
-                commands.Query("TABLE pg_replication_slots")
+                AdviceCommands.ShowAgentLog()
             )
             : null;
 

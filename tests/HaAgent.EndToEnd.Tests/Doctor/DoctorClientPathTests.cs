@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -16,10 +17,15 @@ public class DoctorClientPathTests : DoctorTestBase
         var leader = await Cluster.WaitForLeaderAsync(LongTimeout);
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
 
-        // At first, the agent knows only the address.
+        // At first, the agent knows only the address and a login.
         var settings = Json($$"""{"haagent": {"client_addresses": ["127.0.0.1:{{haproxy.WritePort}}"]} }""");
+        settings["haagent"]!["client_authentication"] = new JsonObject
+        {
+            ["username"] = AgentConfiguration.Superuser,
+            ["password"] = leader.Configuration.SuperuserPassword,
+        };
         Reload(leader, leader.Configuration with { LocalOverrides = settings });
-        await WaitForProblemsAsync("critical client_address_down .*Connection refused");
+        await WaitForProblemsAsync("critical client_address_down .*Connection refused", "critical client_login");
         await StartHaProxyAsync("/health");
         await WaitForCauseAsync("client_address_replica");
 
@@ -32,7 +38,8 @@ public class DoctorClientPathTests : DoctorTestBase
         await StartHaProxyAsync("/standby-leader");
         await WaitForProblemsAsync(
             "critical haproxy_no_primary .*is DOWN, last check: Layer7 wrong status 503",
-            "critical client_address_down .*closed without a response"
+            "critical client_address_down .*closed without a response",
+            "critical client_login"
         );
 
         await StartHaProxyAsync("/primary");

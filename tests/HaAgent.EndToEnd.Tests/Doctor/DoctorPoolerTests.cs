@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Testing;
@@ -82,6 +83,46 @@ public class DoctorPoolerTests : DoctorTestBase
             await pooler.RunAsync("RELOAD");
             return pooler;
         }
+    }
+
+    [Fact]
+    public async Task NamesErrorsThatOnlyTheClientsOfAPoolerGet()
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var (node, directory) = (Cluster.Nodes[0], Path.Join(Cluster.RootDirectory, "p"));
+        var password = node.Configuration.SuperuserPassword;
+        var settings = $"logfile = {directory}/errors.log\ndefault_pool_size = 1";
+        await using var pooler = await PgBouncerServer.StartAsync(directory, password, settings);
+        PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(pooler, [pooler]));
+        await Cluster.StartAgentsAsync();
+        await ExpectAsync();
+
+        var target = $"{node.ConnectionString};Port={pooler.Port};Database=app";
+        for (var attempt = 0; attempt < 5; attempt++)
+        {
+            await using var refused = new NpgsqlConnection($"{target};Password=wrong");
+            await Assert.ThrowsAsync<PostgresException>(refused.OpenAsync);
+        }
+
+        await ExpectAsync("warning pooler_errors .*keeps refusing logins.*authentication failed");
+
+        await using var client = new NpgsqlConnection(target);
+        await client.OpenAsync();
+        await using var command = new NpgsqlCommand("SET default_transaction_read_only = on", client);
+        await command.ExecuteNonQueryAsync();
+        var section = node.Configuration.LocalOverrides["haagent"]!;
+        section["client_addresses"] = new JsonArray(pooler.Address);
+        section["client_database"] = "app";
+        section["client_authentication"] = new JsonObject
+        {
+            ["username"] = AgentConfiguration.Superuser,
+            ["password"] = password,
+        };
+        Reload(node, node.Configuration);
+        Assert.Equal("no", (await ExpectAsync("critical client_login .*read-only session")).GetAnswer("writes"));
+
+        await pooler.RunAsync("RECONNECT");
+        Assert.Equal("yes", (await ExpectAsync()).GetAnswer("writes"));
     }
 
     private static async Task FollowPoolerAdviceAsync(DoctorResult report, string id)

@@ -10,7 +10,7 @@ public class LogClassifierTests
 
     private static readonly LogCondition[] Healthy = [LogCondition.Once, LogCondition.Repeated];
 
-    private readonly LogClassifier _classifier = new();
+    private readonly LogClassifier _classifier = new(LogRule.Server);
 
     [Theory]
     [InlineData(Login, 4, "")]
@@ -20,6 +20,11 @@ public class LogClassifierTests
     [InlineData("STATEMENT:  SELECT 'PANIC:  x'", 50, "")]
     [InlineData("LOG:  statement: SELECT 'PANIC:  x'", 50, "")]
     [InlineData("ERROR:  invalid input syntax for type integer: \"PANIC:  x\"", 50, "")]
+    [InlineData("FATAL:  invalid value for parameter \"replication\": \") was terminated by signal 9", 1, "")]
+    [InlineData("ERROR:  42501: permission denied for table t", 5, "queries_failing")]
+    [InlineData("LOG:  00000: statement: SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("3/7,0,ERROR,42501,\"permission denied for table t\",,,,,,\"SELECT 'PANIC:  '\"", 5, "queries_failing")]
+    [InlineData("""{"error_severity":"ERROR","message":"could not open file \"base/5/9\""}""", 1, "data_corrupt")]
     [InlineData(PrevLink, 50, "")]
     [InlineData("LOG:  background worker \"apply\" (PID 7) exited with exit code 1", 5, "worker_failing")]
     public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)

@@ -48,11 +48,11 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         (string Statement, string Expected)[] cases =
         [
             ($"ALTER SYSTEM {ReadOnly} = on", "Critical read_only: .*set by ALTER SYSTEM"),
-            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Critical read_only: .*DATABASE postgres"),
+            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Warning read_only_default: .*DATABASE postgres"),
+            ($"ALTER DATABASE shop {ReadOnly} = on", "Critical read_only: .*DATABASE shop"),
             ($"ALTER ROLE ALL {ReadOnly} = 1", "Critical read_only: .*ROLE ALL"),
-            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only_role"),
+            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only_default"),
             ("ALTER ROLE \"a'; b\" CONNECTION LIMIT 0", "connection_limit: the role a'; b .*0 of 0"),
-            ("ALTER ROLE \"a'; b\" VALID UNTIL '2020-01-01'", "password_expired"),
             ("ALTER DATABASE shop CONNECTION LIMIT 0", "connection_limit: the database shop"),
             ("ALTER DATABASE shop ALLOW_CONNECTIONS false", "shop accepts no connections"),
             ("ALTER SYSTEM SET autovacuum = off", "autovacuum_off"),
@@ -65,6 +65,9 @@ public sealed class ServerCheckerTests : IAsyncLifetime
             await _server.QueryAsync($"{statement}; SELECT pg_reload_conf()");
             await CureAsync(expected);
         }
+
+        await _server.QueryAsync("ALTER ROLE \"a'; b\" VALID UNTIL '2020-01-01'");
+        await WaitForAsync("password_expired");
 
         var fault = Assert.Single(await CheckAsync(), finding => finding.IsFault);
         Assert.Equal("a restart is pending for shared_preload_libraries", fault.Cause);

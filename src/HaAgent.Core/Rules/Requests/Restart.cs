@@ -79,7 +79,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         {
             return new AdmissionResult.Rejected(
                 RequestOutcome.Unavailable,
-                "restart failed: PostgreSQL cannot be started from this data directory (see the member's log); it may need a reinitialize"
+                "restart failed: PostgreSQL cannot be started from this data directory; it may need a reinitialize"
             );
         }
 

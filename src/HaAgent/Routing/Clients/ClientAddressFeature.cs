@@ -1,9 +1,11 @@
+using System.Text.Json.Nodes;
 using HaAgent.Checks;
 using HaAgent.Features;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
+using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using static HaAgent.Model.Settings.SettingTypes;
 
@@ -12,33 +14,33 @@ namespace HaAgent.Routing.Clients;
 /// <summary>Lets the leader connect to the addresses that the applications use.</summary>
 internal sealed class ClientAddressFeature : IAgentFeature
 {
-    private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(2);
-
-    public IEnumerable<SettingSection> Sections => [ClientAddressSchema.Section];
+    public IEnumerable<SettingSection> Sections => ClientAddressSchema.Sections;
 
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {
         const string Subject = "the addresses of the applications";
         var leader = new ServingLeader(agent.Status, agent.Clock);
         services.AddSingleton(new NodeCheck(Subject, Question.Writes, CheckSchedule.Continuous, ProbeAllAsync));
-        services.AddSingleton(new NodeCheck(Subject, Question.Writes, CheckSchedule.Rare, FindReplicasAsync));
+        services.AddSingleton(new NodeCheck(Subject, Question.Writes, CheckSchedule.Rare, LogInToAllAsync));
 
-        async Task<IEnumerable<Finding>> ProbeAllAsync(CheckContext check)
+        async Task<IEnumerable<Finding>> ProbeAllAsync(CheckContext check) =>
+            leader.Current?.Name == check.Status.Name
+                ? await Task.WhenAll(GetAddresses(check).Select(address => ProbeAsync(address, agent.Clock)))
+                : [];
+
+        async Task<IEnumerable<Finding>> LogInToAllAsync(CheckContext check)
         {
-            PoolerAddress[] published = PoolerAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : [];
-            var addresses = ClientAddressSchema.Addresses.Read(check.Options.Local.Root) ?? published;
-            return leader.Current?.Name == check.Status.Name
-                ? await Task.WhenAll(addresses.Select(address => ProbeAsync(address, agent.Clock)))
+            var isPrimary = check is { IsLeader: true, Status.Postgres.InRecovery: false };
+            return isPrimary && check.Options.Features.Find<ClientLogin>() is { } login
+                ? await Task.WhenAll(
+                    GetAddresses(check).Select(address => login.CheckAsync(address, check.Commands, agent.Clock))
+                )
                 : [];
         }
 
-        async Task<IEnumerable<Finding>> FindReplicasAsync(CheckContext check)
-        {
-            var addresses = ClientAddressSchema.Addresses.Read(check.Options.Local.Root) ?? [];
-            return check is { IsLeader: true, Status.Postgres.InRecovery: false }
-                ? (await Task.WhenAll(addresses.Select(address => FindReplicaAsync(address, agent)))).OfType<Finding>()
-                : [];
-        }
+        PoolerAddress[] GetAddresses(CheckContext check) =>
+            ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
+            ?? (PoolerAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : []);
     }
 
     private static async Task<Finding> ProbeAsync(PoolerAddress address, TimeProvider clock) =>
@@ -47,36 +49,15 @@ internal sealed class ClientAddressFeature : IAgentFeature
                 $"the applications' address {address} does not lead to PostgreSQL, although the leader is running",
                 error,
                 "Check the proxy or pooler at this address, its health check of the leader, and the firewall.",
-                AdviceCommands.TryClientAddress(address.Host, address.Port)
+                AdviceCommands.ProbeServer($"postgres://{address}")
             )
             : FindingCatalog.ClientAddressDown.Ok($"{address} accepts connections");
-
-    /// <summary>A rejected login proves nothing: a pooler or pg_hba.conf may refuse the replication user.</summary>
-    private static async Task<Finding?> FindReplicaAsync(PoolerAddress address, FeatureContext agent)
-    {
-        // A proxy may alternate between its servers.
-        const int Attempts = 3;
-        var state = RemoteServerState.Primary;
-        for (var attempt = 0; attempt < Attempts && state == RemoteServerState.Primary; attempt++)
-        {
-            state = await agent.Postgres.QueryRemoteRoleAsync($"postgres://{address}/postgres", LoginTimeout);
-        }
-
-        return state == RemoteServerState.Standby
-            ? FindingCatalog.ClientAddressReplica.Critical(
-                $"the applications' address {address} leads to a read-only replica",
-                evidence: null,
-                "Let the proxy check /primary of the REST API, or point the DNS name or the address to the leader.",
-                new AdviceCommands(agent.Identity.Scope, agent.Identity.Name).List()
-            )
-            : null;
-    }
 }
 
-/// <summary>Declares the setting <c>haagent.client_addresses</c>.</summary>
+/// <summary>Declares the settings that describe how the applications connect.</summary>
 internal static class ClientAddressSchema
 {
-    internal static readonly SettingSection Section = new("haagent");
+    internal static readonly SettingSection Section = new("haagent") { ReadOptions = ReadLogin };
 
     /// <summary>
     /// The addresses at which applications reach the primary, such as the write port of HAProxy. The leader
@@ -87,4 +68,40 @@ internal static class ClientAddressSchema
         "client_addresses",
         ListOf(Scalar.Named("HOST:PORT").Select(text => PoolerAddress.Parse(text, defaultPort: 0)))
     );
+
+    /// <summary>
+    /// The user as which the leader <see href="docs/reference/findings.md#client_login">logs in</see> at these
+    /// addresses, with the keys of a user in
+    /// <see href="docs/reference/settings.md#postgresqlauthentication"><c>postgresql.authentication</c></see>.
+    /// </summary>
+    /// <value>no login</value>
+    public static readonly Setting<JsonObject?> User = Section.Optional("client_authentication", Mapping);
+
+    /// <summary>The database for that login.</summary>
+    /// <value>the user's name</value>
+    public static readonly Setting<string?> Database = Section.Optional("client_database", Scalar);
+
+    internal static readonly SettingSection[] Sections =
+    [
+        Section,
+        UserSchema.Rewind with
+        {
+            Path = User.Path,
+            VariablePrefix = null,
+        },
+    ];
+
+    private static ClientLogin? ReadLogin(JsonObject root)
+    {
+        if (User.Read(root) is not { } settings)
+        {
+            return null;
+        }
+
+        var user = UserCredentials.Read(settings, User.Path);
+        var hasAddress = Addresses.Read(root) is not null || PostgresSchema.ProxyAddress.Read(root) is not null;
+        return user.Username is { } name && hasAddress
+            ? new ClientLogin(user, Database.Read(root) ?? name)
+            : throw new ConfigurationException(User.Path, null, $"needs a username, and {Addresses.Path}.");
+    }
 }

@@ -3,6 +3,7 @@ using HaAgent.Features;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
+using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest.Metrics;
@@ -42,14 +43,21 @@ internal sealed class PgBouncerFeature : IAgentFeature
             Progress = agent.Events.Routing,
         };
         var poolers = new PgBouncerService(context);
+        var log = new PoolerLogCheck();
         var monitor = new PoolerMonitor(context, poolers, agent.Postgres);
         services.AddSingleton(new NodeCheck("PgBouncer", Question.Writes, CheckSchedule.Continuous, monitor.RunAsync));
+        services.AddSingleton(
+            new NodeCheck("PgBouncer's log", Question.Writes, CheckSchedule.Continuous, ReadLogAsync)
+        );
         services.AddSingleton(poolers);
         services.AddSingleton<IConnectionPoolers>(poolers);
         services.AddSingleton<FeatureMetrics>(WriteMetrics);
         services.AddSingleton<IHostedService>(
             new FeatureService(agent, Apply, poolers.DisposeAsync) { UsesCredentials = true }
         );
+
+        Task<IEnumerable<Finding>> ReadLogAsync(CheckContext check) =>
+            Task.FromResult(poolers.LocalLogFile is ['/', ..] path ? log.Run(path, check.Commands, context.Now) : []);
 
         void Apply(AgentOptions options) => poolers.Apply(options.Features.Find<PgBouncerOptions>());
     }

@@ -48,6 +48,9 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
     /// <summary>What the last probe of the local pooler has found; null if there is no problem.</summary>
     public Finding? LocalProblem { get; private set; }
 
+    /// <inheritdoc cref="PoolerRepointer.LogFile"/>
+    public string? LocalLogFile { get; private set; }
+
     /// <summary>The options in use, with the current credentials; null if the service is off.</summary>
     public PgBouncerOptions? Options => _options;
 
@@ -192,7 +195,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
                 await _context.RunInBackground(async () =>
                     Publish(current is null ? null : await current.UpdateAsync(stopping))
                 );
-                LocalProblem = current?.Problem;
+                (LocalProblem, LocalLogFile) = (current?.Problem, current?.LogFile);
                 await _wake.WaitAsync(repointer is null ? Timeout.InfiniteTimeSpan : ProbeInterval, stopping);
             }
         }

@@ -46,7 +46,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
                     )
                     ?? CheckClientLimit(pools, settings)
                     ?? CheckWaits(pools, databases)
-                    ?? FindingCatalog.PoolerDown.Ok("PgBouncer accepts clients")
+                    ?? FindingCatalog.PoolerDown.Ok("PgBouncer responds")
             );
             return new(findings, [.. all.Where(database => PointsTo(database, leader))]);
         }

@@ -29,6 +29,9 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     /// <summary>What the last update has found; null if it has succeeded.</summary>
     public Finding? Problem { get; private set; }
 
+    /// <summary>The pooler's <c>logfile</c>, which is read again after each failure; null if it is unknown.</summary>
+    public string? LogFile { get; private set; }
+
     /// <summary>
     /// Corrects the database file and reloads the pooler if necessary, and returns the pooler's state.
     /// </summary>
@@ -46,6 +49,11 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
             if (problem is null && !isMonitoredOnly && Target is { } target)
             {
                 problem = await ApplyAsync(target, entries, databases, cancellationToken);
+            }
+
+            if (LogFile is null || Problem is not null)
+            {
+                LogFile = (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("logfile", "");
             }
 
             Report(problem);

@@ -1,0 +1,61 @@
+using HaAgent.Model.Findings;
+using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Doctor;
+
+/// <summary>Logs in as an application does, and checks that the session could write. Writes nothing.</summary>
+public sealed record ClientLogin(UserCredentials User, string Database)
+{
+    private const string Query =
+        "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')";
+
+    /// <summary>A proxy may alternate between its servers.</summary>
+    private const int Logins = 3;
+    private const int TimeoutSeconds = 4;
+
+    public async Task<Finding> CheckAsync(PoolerAddress address, AdviceCommands commands, TimeProvider clock)
+    {
+        ArgumentNullException.ThrowIfNull(commands);
+        try
+        {
+            var rows = await Task.WhenAll(Enumerable.Range(0, Logins).Select(_ => QueryAsync(address, clock)));
+            if (rows.Any(row => row is [true, _]))
+            {
+                return FindingCatalog.ClientAddressReplica.Critical(
+                    $"the applications' address {address} leads to a read-only replica",
+                    evidence: null,
+                    "Let the proxy check /primary of the REST API, or point the DNS name or the address to the leader.",
+                    commands.List()
+                );
+            }
+
+            return rows.Any(row => row is [_, "on"])
+                ? Report("gets a read-only session", "A client may have left a pooled connection read-only.")
+                : FindingCatalog.ClientLogin.Ok($"a login at {address} gets a writable session");
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            var finding = Report("fails", "Check haagent.client_authentication, the pooler and pg_hba.conf.");
+            return finding with { Detail = SqlErrors.Describe(e) };
+        }
+
+        Finding Report(string result, string advice) =>
+            FindingCatalog.ClientLogin.Critical(
+                $"the applications' login at {address} {result}",
+                evidence: null,
+                advice,
+                commands.Doctor()
+            );
+    }
+
+    private async Task<object?[]> QueryAsync(PoolerAddress address, TimeProvider clock)
+    {
+        var source = PostgresConnections.GetPlainSource(address.Host, address.Port, User, Database, TimeoutSeconds);
+        var timeout = TimeSpan.FromSeconds(TimeoutSeconds);
+        await using var session = await SqlSession.OpenAsync(source, clock, timeout, CancellationToken.None);
+        return (await session.QueryAsync(Query))[0];
+    }
+}
