@@ -7,6 +7,7 @@ using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Output;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -268,9 +269,9 @@ internal sealed class MemberTable
             );
         }
 
-        if (member.Problem.Length > 0)
+        foreach (var problem in member.Problem.Split(Finding.Separator, StringSplitOptions.RemoveEmptyEntries))
         {
-            yield return $" {member.Name}: {member.Problem}\n";
+            yield return $" {member.Name}: {problem}\n";
         }
     }
 

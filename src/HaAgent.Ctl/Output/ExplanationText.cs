@@ -42,9 +42,12 @@ internal sealed class ExplanationText(bool useColor)
     /// <summary>The first line has the status and the most urgent cause, as Nagios expects.</summary>
     public string Render(Assessment health, string? cluster)
     {
-        var headline = health.Problems is [var first, ..]
-            ? first.Summary
-            : $"no problem was found in the cluster {cluster}{(health.Silenced.IsEmpty ? "" : ", except silenced ones")}";
+        var headline = health switch
+        {
+            { Problems: [var first, ..] } => first.Summary,
+            { Silenced.IsEmpty: true } => $"no problem was found in the cluster {cluster}",
+            _ => $"all findings in the cluster {cluster} are silenced",
+        };
 
         // Nagios takes the text after a vertical bar for performance data.
         AppendLine($"{GetLabel(health.Status, width: 0)}: ", headline.Replace('|', '/'));

@@ -38,7 +38,10 @@ internal sealed class ProblemReporter(IEventSink sink, LocalEventWriter writer)
         foreach (var (key, ended) in _open.Where(pair => view.At >= pair.Value.Until + MinAbsence).ToList())
         {
             _open.Remove(key);
-            if (ended.IsReported)
+
+            // A receiver may track problems by their ID and member, so a changed cause does not end one.
+            var continues = _open.Values.Any(open => open.IsReported && open.Finding.Key == ended.Finding.Key);
+            if (ended.IsReported && !continues)
             {
                 var outcome = view.Settings.SilencedFindings.Contains(ended.Finding.Id) ? "silenced" : "resolved";
                 Record(

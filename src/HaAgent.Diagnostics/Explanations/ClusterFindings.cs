@@ -255,12 +255,16 @@ public static class ClusterFindings
     {
         var pending = survey.Reports.Where(report => report.Document.IsTrue("pending_restart")).ToList();
         var leader = pending.Find(report => report.Name == survey.Cluster.LeaderName);
-        var lowersLimit = leader is not null && GetChanges(leader).Any(IsLoweredLimit);
+        var lowersLimit = leader is not null && GetLimitIncreases(leader).Any(increase => increase < 0);
+        var raisesLimit = pending
+            .Where(report => report != leader)
+            .SelectMany(GetLimitIncreases)
+            .Any(increase => increase > 0);
         var (advice, isLeaderNext) = leader switch
         {
             null => ("Restart the replicas.", false),
             _ when pending.Count == 1 => ("Restart the leader, or switch over.", true),
-            _ when lowersLimit => (
+            _ when lowersLimit && !raisesLimit => (
                 "Restart the leader first and then the replicas: a replica cannot use a lower limit than the primary.",
                 true
             ),
@@ -273,7 +277,7 @@ public static class ClusterFindings
                 $"a restart is pending for {string.Join(", ", names)}",
                 changes.Count == 0
                     ? null
-                    : string.Join(", ", changes.Select(change => $"{change.Old} to {change.New}")),
+                    : string.Join(", ", changes.Select(change => $"'{change.Old}' to '{change.New}'")),
                 advice,
                 survey.GetCommands(report.Name).RestartPending(isLeaderNext)
             )
@@ -287,15 +291,17 @@ public static class ClusterFindings
     {
         return report
             .Document.GetFields("pending_restart_reason")
+            .OrderBy(change => change.Name, StringComparer.Ordinal)
             .Select(change => (change.Name, Read(change, "old_value"), Read(change, "new_value")));
 
         static string Read(JsonProperty change, string key) =>
             new SecretRedactor().MaskParameter(change.Name, change.Value.GetField(key).ToString());
     }
 
-    private static bool IsLoweredLimit((string Name, string Old, string New) change) =>
-        StandbyLimits.Contains(change.Name)
-        && ValueParsers.ParseInteger(change.New) < ValueParsers.ParseInteger(change.Old);
+    private static IEnumerable<long?> GetLimitIncreases(MemberReport report) =>
+        from change in GetChanges(report)
+        where StandbyLimits.Contains(change.Name)
+        select ValueParsers.ParseInteger(change.New) - ValueParsers.ParseInteger(change.Old);
 
     private static IEnumerable<Finding> CheckVersions(ClusterSurvey survey)
     {

@@ -119,6 +119,7 @@ public sealed class DryRun
         if (successors.IsEmpty)
         {
             var cause = _checks.First(IsFailed).Text;
+            CheckProblems(_key.Candidate.IsNone ? [.. _survey.Followers] : [_key.Candidate]);
             return new(WouldSucceed: false, $"The {Action} would fail. {cause}", [], [.. _checks], []);
         }
 

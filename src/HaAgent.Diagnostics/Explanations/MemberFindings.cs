@@ -11,6 +11,7 @@ internal static class MemberFindings
 {
     /// <summary>The default size of a WAL segment. A smaller replay backlog is normal under load.</summary>
     private const long MaxUnreplayedBytes = 16 << 20;
+    private const long MinReportedLagBytes = 64 << 10;
 
     public static IEnumerable<Finding> Find(ClusterSurvey survey, NodeName name)
     {
@@ -121,12 +122,13 @@ internal static class MemberFindings
                 "Check the network, its disk and walreceiver process, and its walsender process on the leader.",
                 commands.Restart()
             ),
-            _ when lag > survey.Settings.MaximumLagOnFailover.Value => FindingCatalog.ReplicationLag.Warning(
-                "the replica lags by more than maximum_lag_on_failover",
-                behind,
-                "Check the write load, the network and the replica's disk.",
-                commands.List()
-            ),
+            _ when lag > Math.Max(survey.Settings.MaximumLagOnFailover.Value, MinReportedLagBytes) =>
+                FindingCatalog.ReplicationLag.Warning(
+                    "the replica lags by more than maximum_lag_on_failover",
+                    behind,
+                    "Check the write load, the network and the replica's disk.",
+                    commands.List()
+                ),
             _ => null,
         };
     }

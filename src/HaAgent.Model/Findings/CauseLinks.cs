@@ -35,7 +35,7 @@ internal static class CauseLinks
         ],
         [ReplayPaused] = [NotStreaming, ReplayLag, NotCandidate, ReplicationStalled, CommitsBlocked],
         [WalReceiverHung] = [NotCandidate, CommitsBlocked],
-        [NotStreaming] = [NotCandidate, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
+        [NotStreaming] = [NotCandidate, SlotNotReady, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
         [ReplicationLag] = [NotCandidate],
         [NotCandidate] = [NoFailoverCandidate],
         [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown],

@@ -12,6 +12,9 @@ namespace HaAgent.Model.Findings;
 /// <remarks>Everything but <see cref="Detail"/> is readable without authentication.</remarks>
 public sealed record Finding(string Id, Question Question, Severity Severity, string Cause)
 {
+    /// <summary>Separates the findings in the text of a member key.</summary>
+    public const string Separator = " ; also: ";
+
     /// <summary>The member that the finding concerns; null if it concerns the whole cluster.</summary>
     public string? Member { get; init; }
 
@@ -37,6 +40,10 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
 
     [JsonIgnore]
     public FindingKind Kind => FindingCatalog.Find(Id) ?? new FindingKind(Id, Question, FindingTraits.None);
+
+    /// <summary>Identifies the problem, whose cause may be worded differently over time.</summary>
+    [JsonIgnore]
+    public (string Id, string? Member) Key => (Id, Member);
 
     /// <summary>Whether something has failed, as opposed to a weakness of the setup.</summary>
     public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);

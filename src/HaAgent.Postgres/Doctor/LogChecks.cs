@@ -4,6 +4,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Doctor;
@@ -44,10 +45,21 @@ public sealed class LogChecks
         );
         return _classifier
             .GetFindings(member.Commands, _context.Now)
+            .Select(finding => member.IsLeader ? ReplaceReinit(finding, member.Commands) : finding)
             .Append(CheckLibraries(member, startError))
             .Append(CheckPausedBootstrap())
             .OfType<Finding>();
     }
+
+    /// <summary>The leader of a standby cluster cannot be reinitialized.</summary>
+    private static Finding ReplaceReinit(Finding finding, AdviceCommands commands) =>
+        finding.Command == commands.Reinit(fromLeader: true)
+            ? finding with
+            {
+                Advice = "Supply the WAL with standby_cluster.restore_command, or create the standby cluster again.",
+                Command = commands.EditConfig(),
+            }
+            : finding;
 
     private List<string> ReadNewLines()
     {
@@ -81,7 +93,7 @@ public sealed class LogChecks
             return null;
         }
 
-        var libraries = setting.Value.Split(',').Select(name => name.Trim(' ', '"')).ToList();
+        var libraries = SocketDirectories.Split(setting.Value); // Both parameters have the same syntax.
         var missing = libraries.Find(name =>
             startError.Contains($"could not access file \"{name}\"", StringComparison.Ordinal)
         );
@@ -91,10 +103,9 @@ public sealed class LogChecks
         }
 
         libraries.Remove(missing);
-        var cause = $"{missing} in {Preload} is not installed";
         var rest = libraries.Count > 0 ? string.Join(',', libraries) : null;
         return SettingChecks
-            .Report(FindingCatalog.LibraryMissing, cause, member with { IsDown = true }, Preload, setting.File, rest)
+            .ReportLibrary(missing, member with { IsDown = true }, Preload, setting.File, rest)
             .ForRole(member.IsLeader);
     }
 

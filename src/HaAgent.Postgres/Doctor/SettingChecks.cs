@@ -93,8 +93,8 @@ internal static class SettingChecks
         $"""
         SELECT f.name, sourcefile, string_agg(library, ', ') FILTER (WHERE NOT is_installed),
                string_agg(library, ',' ORDER BY n) FILTER (WHERE is_installed)
-          FROM {FileSettings}, unnest(string_to_array(setting, ',')) WITH ORDINALITY AS items (item, n),
-               btrim(item, E' \t\n"') AS library,
+          FROM {FileSettings}, regexp_matches(setting, '\s*"[^"]*"\s*|[^,]+', 'g') WITH ORDINALITY AS items (item, n),
+               btrim(item[1], E' \t\n"') AS library,
                LATERAL (SELECT bool_or((pg_stat_file(replace(path, '$libdir', c.setting), true)).size IS NOT NULL)
                           FROM pg_config c, unnest(ARRAY['', '.so']) AS suffix,
                                unnest(string_to_array(COALESCE(
@@ -110,13 +110,10 @@ internal static class SettingChecks
             var (name, file, missing, installed) = ($"{row[0]}", $"{row[1]}", row[2], (string?)row[3]);
             var (severity, effect) =
                 name == "shared_preload_libraries"
-                    ? (Severity.Warning, "PostgreSQL would not start again")
+                    ? (Severity.Warning, "PostgreSQL cannot start with it")
                     : (Severity.Critical, "logins fail");
-            var cause = $"{missing} in {name} is not installed, so {effect}";
-            return Report(FindingCatalog.LibraryMissing, cause, member, name, file, installed) with
-            {
-                Severity = severity,
-            };
+            var finding = ReportLibrary($"{missing}", member, name, file, installed);
+            return finding with { Severity = severity, Evidence = $"{effect}; {finding.Evidence}" };
         }
     );
 
@@ -194,9 +191,22 @@ internal static class SettingChecks
         return kind is null ? null : Report(kind, $"{name} is {value}, so {effect}", member, name, file);
     }
 
+    /// <param name="others">The other libraries in the parameter; null if there are none.</param>
+    public static Finding ReportLibrary(
+        string missing,
+        CheckedMember member,
+        string name,
+        string file,
+        string? others
+    ) =>
+        Report(FindingCatalog.LibraryMissing, $"{missing} in {name} is not installed", member, name, file, others) with
+        {
+            Advice = "Install the library, or correct or remove its name where it is set.",
+        };
+
     /// <summary>Returns a warning whose command corrects a parameter where it was set.</summary>
     /// <param name="value">The correct value, which may be a list; null to remove the assignment.</param>
-    public static Finding Report(
+    private static Finding Report(
         FindingKind kind,
         string cause,
         CheckedMember member,

@@ -68,9 +68,16 @@ internal static class NodeProblem
         var causes =
             from cause in GroupReported(view).SelectMany(problem => problem.Causes)
             where cause.IsFault && !cause.Kind.Has(FindingTraits.InTable)
+            where !IsDescribedByOtherMember(cause)
             let subject = cause.Member is null || cause.Member == view.Self.Value ? "" : $"member {cause.Member}: "
             select $"{subject}{cause.Cause} [{cause.Id}]. {cause.Advice} Command: {cause.Command}";
-        return string.Join(" ; also: ", causes.Take(MaxDescribedCauses)) is { Length: > 0 } text ? text : null;
+        return string.Join(Finding.Separator, causes.Take(MaxDescribedCauses)) is { Length: > 0 } text ? text : null;
+
+        // That member knows the cause, while this one may see only a symptom.
+        bool IsDescribedByOtherMember(Finding finding) =>
+            finding.Member != view.Self.Value
+            && view.Cluster?.Members.FirstOrDefault(member => member.Name.Value == finding.Member) is { } other
+            && other.ParseRecord().GetText("haagent", "problem") is not null;
     }
 
     private static IEnumerable<Finding> FindAgentProblems(NodeView view, AdviceCommands commands)

@@ -38,23 +38,6 @@ internal static partial class SlotLog
     public static partial void LossCleared(ILogger logger, string slot);
 
     [LoggerMessage(
-        EventId = 2095,
-        Level = LogLevel.Warning,
-        Message = "The replication slot {Slot} retains {Kept} MB of WAL, and only {Free} MB are free on that disk. "
-            + "PostgreSQL will stop if the disk fills up. Let the slot's consumer catch up, or drop the slot"
-    )]
-    public static partial void RetainsTooMuchWal(ILogger logger, string slot, long kept, long free);
-
-    [LoggerMessage(
-        EventId = 2704,
-        Level = LogLevel.Warning,
-        Message = "The replication slot {Slot} retains {Kept} MB of WAL, and only {Free} MB are free on that disk. "
-            + "PostgreSQL will stop if the disk fills up. This replica keeps the slot for the leader in case of a "
-            + "failover, and the agent advances it. Check that this replica is streaming, or free some space"
-    )]
-    public static partial void LeaderSlotRetainsTooMuchWal(ILogger logger, string slot, long kept, long free);
-
-    [LoggerMessage(
         EventId = 2093,
         Level = LogLevel.Information,
         Message = "Logical slot {Slot} is safe to be used after a failover"

@@ -5,7 +5,7 @@ using HaAgent.Runtime.Context;
 
 namespace HaAgent.Runtime.Slots;
 
-/// <summary>Warns if a slot retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
+/// <summary>Finds a slot that retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
 internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
 {
     /// <summary>
@@ -17,7 +17,6 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
     private const string Activity = "the check of free disk space";
 
     private bool _isChecking;
-    private readonly SlotSpaceWarning _warning = new();
 
     public void Start(NodeView view)
     {
@@ -30,10 +29,7 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
         {
             _isChecking = true;
             var retained = sql.Position.Value - largest.Restart.Value;
-            var isForLeader = IsForLeader(view, largest.Name);
-            loop.Background.RunWithFaultBarrier(Activity, () =>
-                CheckFreeSpaceAsync(largest.Name, retained, isForLeader)
-            );
+            loop.Background.RunWithFaultBarrier(Activity, () => CheckFreeSpaceAsync(largest.Name, retained));
         }
         else
         {
@@ -45,11 +41,7 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
     public static SlotReading? FindLargest(SqlReading.Answered sql) =>
         sql.Slots.Where(slot => slot.Restart.IsKnown && slot.Restart < sql.Position).MinBy(slot => slot.Restart.Value);
 
-    /// <summary>Returns whether this replica keeps the slot for the leader, so that it has no consumer.</summary>
-    public static bool IsForLeader(NodeView view, string slot) =>
-        view.HasOtherLeader() && view.LeaderName().ToSlotName() == slot;
-
-    private async Task CheckFreeSpaceAsync(string slot, ulong retained, bool isForLeader)
+    private async Task CheckFreeSpaceAsync(string slot, ulong retained)
     {
         var free = await loop.Faults.EvaluateAsync(
             Activity,
@@ -65,20 +57,6 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
         // Halve the limit for a slot that is already published as oversized, so that the result does not flap.
         var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
         PublishOversizedSlot(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
-        if (!_warning.IsDue(slot, retained, (ulong)bytes))
-        {
-            return;
-        }
-
-        var mebibyte = ByteCount.FromMebibytes(1).Value;
-        if (isForLeader)
-        {
-            SlotLog.LeaderSlotRetainsTooMuchWal(loop.Logger, slot, (long)retained / mebibyte, bytes / mebibyte);
-        }
-        else
-        {
-            SlotLog.RetainsTooMuchWal(loop.Logger, slot, (long)retained / mebibyte, bytes / mebibyte);
-        }
     }
 
     private void PublishOversizedSlot(string? oversizedSlot)
@@ -87,35 +65,5 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
         {
             loop.Node.ApplyAndWake(new SlotsMeasured(oversizedSlot));
         }
-    }
-}
-
-/// <summary>
-/// Decides when to warn about a slot. The first warning is due when the slot retains more WAL than there is free space.
-/// Another is due each time the retained WAL doubles.
-/// </summary>
-internal sealed class SlotSpaceWarning
-{
-    private string _slot = "";
-    private ulong _retainedAtLastWarning;
-
-    /// <summary>Returns whether to log a warning now. If so, records the warning as logged.</summary>
-    /// <param name="retained">The bytes of WAL that the slot retains.</param>
-    /// <param name="free">The free bytes on the disk that holds the WAL.</param>
-    public bool IsDue(string slot, ulong retained, ulong free)
-    {
-        if (slot != _slot || retained < _retainedAtLastWarning / 2)
-        {
-            // Start over, because this is another slot or the consumer has caught up.
-            (_slot, _retainedAtLastWarning) = (slot, 0);
-        }
-
-        if (retained <= free || retained < _retainedAtLastWarning * 2)
-        {
-            return false;
-        }
-
-        _retainedAtLastWarning = retained;
-        return true;
     }
 }

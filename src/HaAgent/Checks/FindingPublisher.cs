@@ -88,20 +88,26 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
             return [];
         }
 
-        // Each member reports its own findings.
         var survey = await ClusterSurvey.CollectAsync(
             status.Scope,
             cluster,
             status.Settings,
-            async member => await peers.GetReportAsync(member, cancellationToken) with { Findings = [] },
+            member => peers.GetReportAsync(member, cancellationToken),
             agent.Clock
         );
 
         // Behind NAT, a member may not reach its own published address.
-        return survey.GetReport(status.Name).Error is null ? ClusterFindings.Find(survey) : [];
+        if (survey.GetReport(status.Name).Error is not null)
+        {
+            return [];
+        }
+
+        // Each member reports its own findings.
+        var reported = survey.Reports.SelectMany(report => report.Findings ?? []);
+        return ClusterFindings.Find(survey).ExceptBy(reported.Select(GetKey), GetKey);
     }
 
-    private static (string, string?) GetKey(Finding finding) => (finding.Id, finding.Member);
+    private static (string, string?) GetKey(Finding finding) => finding.Key;
 
     [LoggerMessage(
         EventId = 7700,

@@ -17,7 +17,7 @@ internal static class ServerCheckRegistration
                 Task.FromResult(
                     log.Run(
                         Describe(context),
-                        shouldStream: context.Status.Upstream is not null,
+                        shouldStream: context.Status.Upstream is { HasAddress: true },
                         context.Status.View?.State.Server.LastStartFailure?.Detail
                     )
                 )

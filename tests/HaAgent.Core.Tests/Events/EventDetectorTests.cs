@@ -156,7 +156,7 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
 
     [Theory]
     [InlineData(null, "blocked", "resolved: blocked")]
-    [InlineData("other", "blocked", "other", "resolved: blocked", "resolved: other")]
+    [InlineData("other", "blocked", "other", "resolved: other")]
     public void RecordsFlappingProblemOnce(string? alternative, params string[] messages)
     {
         for (var round = 0; round < 40; round++)

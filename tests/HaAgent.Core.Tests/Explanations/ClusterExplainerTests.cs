@@ -244,7 +244,7 @@ public class ClusterExplainerTests
         var survey = Healthy(given).Down("b");
         Assert.Equal(
             [
-                "member_unreachable [b]: the agent does not respond (Connection refused)",
+                "member_unreachable [b]: the agent does not respond on its REST port (Connection refused)",
                 "member_missing [d]: the agent is down or cannot reach the DCS (its member key is gone)",
             ],
             ClusterExplainer.Explain(survey).Health.Problems.Select(problem => problem.Summary)

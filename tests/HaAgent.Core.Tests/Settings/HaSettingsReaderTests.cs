@@ -14,7 +14,8 @@ public class HaSettingsReaderTests
     public void UsesDefaults_WhenNothingIsSet()
     {
         var read = ReadAccepted("{}");
-        Assert.Equal(HaSettings.Default, read.Settings with { Unsupported = HaSettings.Default.Unsupported });
+        Assert.Equal(HaSettings.Default, read.Settings with { Unsupported = [], SilencedFindings = [] });
+        Assert.Empty(read.Settings.SilencedFindings);
         Assert.Empty(read.Notices);
         Assert.Empty(read.Settings.Unsupported);
         Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(null, NoLocalSettings));

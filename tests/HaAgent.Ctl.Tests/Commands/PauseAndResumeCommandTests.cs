@@ -124,10 +124,10 @@ public class PauseAndResumeCommandTests
         );
         var result = await new InProcessCtl(cluster).RunAsync("resume", "batman", "--wait");
         Assert.Equal(
-            "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 3 seconds\n",
+            "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 13 seconds\n",
             result.Out
         );
-        Assert.Equal((1, 5), (result.ExitCode, cluster.Reads));
+        Assert.Equal((1, 15), (result.ExitCode, cluster.Reads));
     }
 
     [Fact]

@@ -72,13 +72,23 @@ public class DoctorCommandTests
     [InlineData("max_connections", "50", "leader")]
     [InlineData("max_connections", "200", "replica")]
     [InlineData("shared_buffers", "50", "replica")]
-    public async Task AdvisesTheOrderOfRestarts(string parameter, string value, string firstRole)
+    [InlineData("max_connections", "50", "replica", "max_wal_senders")]
+    public async Task AdvisesTheOrderOfRestarts(
+        string parameter,
+        string value,
+        string firstRole,
+        string raised = "port"
+    )
     {
         foreach (var status in new[] { _leader, _replica })
         {
             var change = new JsonObject { ["old_value"] = "100", ["new_value"] = value };
             status["pending_restart"] = true;
-            status["pending_restart_reason"] = new JsonObject { [parameter] = change };
+            status["pending_restart_reason"] = new JsonObject
+            {
+                [parameter] = change,
+                [raised] = new JsonObject { ["old_value"] = "1", ["new_value"] = "2" },
+            };
         }
 
         Assert.Equal(

@@ -119,10 +119,11 @@ public class DoctorPoolerTests : DoctorTestBase
             ["password"] = password,
         };
         Reload(node, node.Configuration);
-        Assert.Equal("no", (await ExpectAsync("critical client_login .*read-only session")).GetAnswer("writes"));
+        var report = await WaitForProblemsAsync("critical client_login .*read-only session");
+        Assert.Equal("no", report.GetAnswer("writes"));
 
         await pooler.RunAsync("RECONNECT");
-        Assert.Equal("yes", (await ExpectAsync()).GetAnswer("writes"));
+        Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("writes"));
     }
 
     private static async Task FollowPoolerAdviceAsync(DoctorResult report, string id)

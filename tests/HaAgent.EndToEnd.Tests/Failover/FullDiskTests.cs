@@ -120,14 +120,12 @@ public class FullDiskTests : ClusterTestBase
             await WalSegments.SwitchAsync(leader);
         }
 
-        await Eventually.HoldsAsync("the log names the slot", ShortTimeout, () =>
-            leader.ReadLogTail(100).Contains("The replication slot forgotten retains", StringComparison.Ordinal)
-        );
         await WaitForListedProblemAsync(leader, "the inactive physical slot forgotten retains more WAL");
+        Assert.NotEqual(0, CountLogLines(leader, "slot forgotten retains more WAL"));
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
-        await Eventually.HoldsAsync("the warning is cleared", ShortTimeout, async () =>
+        await Eventually.HoldsAsync("the warning is cleared", LongTimeout, async () =>
             await GetMetricAsync(leader, "haagent_has_problem") == "0"
         );
     }

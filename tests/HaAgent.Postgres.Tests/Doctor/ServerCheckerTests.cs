@@ -58,6 +58,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
             ("ALTER SYSTEM SET autovacuum = off", "autovacuum_off"),
             ("ALTER SYSTEM SET full_page_writes = off", "durability_off: full_page_writes"),
             ("ALTER SYSTEM SET work_mem = '9MB'", "parameter_overridden: the configured work_mem"),
+            ("ALTER SYSTEM SET shared_preload_libraries = 'plpgsql,pgoutput'", "missing: plpgsql,pgoutput in"),
             ("ALTER SYSTEM SET shared_preload_libraries = plpgsql, typo, '$libdir/pgoutput'", "missing: typo in"),
         ];
         foreach (var (statement, expected) in cases)

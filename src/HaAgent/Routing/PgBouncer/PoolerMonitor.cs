@@ -110,7 +110,7 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
                 : (FindingCatalog.PoolerPoolsTooLarge, "PgBouncer's pools together exceed max_connections");
         return kind.Warning(
             cause,
-            $"{databases.Count} pools allow {capacity} connections and have {open}; "
+            $"{databases.Count} pools allow {capacity} connections to the primary, and {open} are open; "
                 + $"max_connections is {limit}, of which {reserved} are reserved",
             "Lower pool_size or max_db_connections in PgBouncer, or raise max_connections and restart the members.",
             commands.SetParameter("max_connections", $"{Math.Max(capacity, open) + reserved + SpareConnections}")
