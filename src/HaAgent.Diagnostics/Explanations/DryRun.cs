@@ -163,6 +163,11 @@ public sealed class DryRun
 
     private bool CheckLeader()
     {
+        if (_survey.Cluster is { Initialize: "", IsUnlocked: true })
+        {
+            return Fail("The bootstrap of the cluster has not finished.");
+        }
+
         var report = _survey.GetReport(Leader);
         if (Leader.IsNone)
         {

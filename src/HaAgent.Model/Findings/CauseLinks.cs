@@ -11,6 +11,7 @@ internal static class CauseLinks
         [PrimaryWithoutLock] = [NotCandidate],
         [MemberUnreachable] =
         [
+            NoPrimary,
             UpstreamUnreachable,
             PeerUnreachable,
             NoFailoverCandidate,

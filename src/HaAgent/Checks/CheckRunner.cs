@@ -35,7 +35,9 @@ internal sealed class CheckRunner(
             // A login would compete with a switchover, and its result would be outdated at once.
             var situation = DescribeSituation(context);
             var runs = _checks
-                .Where(check => check.Schedule == CheckSchedule.Continuous || !context.Status.HasOperation)
+                .Where(check =>
+                    !context.Status.HasOperation || check is not { Schedule: CheckSchedule.Rare, HasResult: true }
+                )
                 .Select(check => check.RunIfDueAsync(context, situation));
             await Task.WhenAll(runs)
                 .WaitAsync(MaxReportDelay, clock)

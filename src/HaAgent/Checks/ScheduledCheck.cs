@@ -19,6 +19,8 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
 
     public CheckSchedule Schedule => check.Schedule;
 
+    public bool HasResult => _findings is not null;
+
     public IEnumerable<Finding> GetFindings(CheckContext context) =>
         _findings ?? [ReportGap(context, "the agent has just started")];
 
