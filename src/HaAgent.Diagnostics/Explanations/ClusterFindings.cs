@@ -179,6 +179,11 @@ public static class ClusterFindings
     private static IEnumerable<Finding> CheckFailover(ClusterSurvey survey)
     {
         var commands = survey.GetCommands(NodeName.None);
+        if (survey.Cluster is { Initialize: "", IsUnlocked: true })
+        {
+            return []; // No election takes place during a bootstrap.
+        }
+
         if (survey.Settings.Pause)
         {
             return
@@ -235,6 +240,17 @@ public static class ClusterFindings
                 forecasts.IsEmpty ? "all other members are down" : ClusterExplainer.DescribeObstacles(forecasts),
                 "See each condition that the members fail.",
                 survey.GetCommands(NodeName.None).Why()
+            );
+        }
+
+        // The election compares the WAL that the members have received, and assumes that they can replay it.
+        if (successors.All(successor => survey.HasFinding(successor.Name, FindingCatalog.WalMismatch)))
+        {
+            return FindingCatalog.NoFailoverCandidate.Critical(
+                "the member that would be elected cannot replay its WAL",
+                successors[0].Name.Value,
+                "Replace its data with a base backup of the leader.",
+                survey.GetCommands(successors[0].Name).Reinit(fromLeader: true)
             );
         }
 

@@ -60,7 +60,7 @@ public sealed record ClusterSurvey(
 
     /// <summary>Returns whether the standby reports a stall, or the leader does and it is still behind.</summary>
     public bool HasStalled(NodeName standby) =>
-        GetReport(standby).Findings?.Any(finding => finding.Kind == FindingCatalog.NotStreaming) == true
+        HasFinding(standby, FindingCatalog.NotStreaming)
         || (
             GetReport(Cluster.LeaderName).Knowledge?.StalledStandbys.Contains(standby.Value) == true
             && GetPosition(standby) < LeaderPosition
@@ -82,6 +82,9 @@ public sealed record ClusterSurvey(
     /// <summary>The end of the cluster's WAL: the leader's position, or else the highest known position.</summary>
     internal Lsn WalEnd =>
         LeaderPosition.IsKnown ? LeaderPosition : Names.Select(GetPosition).Append(Cluster.Status.Optime).Max();
+
+    internal bool HasFinding(NodeName member, FindingKind kind) =>
+        GetReport(member).Findings?.Any(finding => finding.Kind == kind) == true;
 
     internal AdviceCommands GetCommands(NodeName member) => new(Scope, member);
 

@@ -155,7 +155,7 @@ internal static class CauseLinks
         [CannotLead] = [NotCandidate],
         [GuardMissing] = [NotCandidate],
         [WalRemoved] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
-        [WalMismatch] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
+        [WalMismatch] = [NoFailoverCandidate, ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [ReplicationFailed] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [ServerError] = [ServerDown],
         [ServerCrashed] = [ServerDown],

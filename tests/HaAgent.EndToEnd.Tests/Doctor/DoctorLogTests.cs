@@ -45,6 +45,7 @@ public class DoctorLogTests : DoctorTestBase
         replica.Start();
 
         var report = await WaitForCauseAsync("wal_mismatch");
+        Assert.Equal("no", report.GetAnswer("failover"));
         Assert.Contains("incorrect prev-link", $"{report}", StringComparison.Ordinal);
         Assert.EndsWith("--from-leader", report.GetCommand("wal_mismatch"), StringComparison.Ordinal);
         await FollowAdviceAsync(report, "wal_mismatch", "--force");

@@ -92,13 +92,13 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = () => replica.QueryAsync("SELECT pg_wal_replay_resume()"),
                 },
             (_, replica) =>
-                new("a replica cannot start", "why", $"{replica.Name}: PostgreSQL does not start")
+                new("a replica cannot start", "why", $"{replica.Name}.: PostgreSQL does not start")
                 {
                     Inject = Do(() => CrashForGood(replica)),
                     Repair = Do(() => File.SetUnixFileMode(replica.DataDirectory, OwnerOnly)),
                 },
             (_, replica) =>
-                new("a replica's disk is full", "why", $"{replica.Name}: the disk of .* is full")
+                new("a replica's disk is full", "why", $"{replica.Name}.: the disk of .* is full")
                 {
                     Inject = Do(() => Cluster.GetVolume(replica).Fill()),
                     Repair = Do(() => Cluster.GetVolume(replica).Free()),
