@@ -78,7 +78,8 @@ public class NewerHistoryTests : DataLossTestBase
         await WaitUntilAcceptingConnectionsAsync(node);
         if (!await BecomesWritableAsync(node))
         {
-            await RunCtlAsync(Cluster, "failover", "--candidate", node.Name, "--force");
+            // The election waits for one ttl, so the command may time out before the promotion.
+            await Cluster.Ctl.RunAsync(["failover", "--candidate", node.Name, "--force"]);
         }
 
         await Cluster.WaitForLeaderAsync(node, LongTimeout);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -56,6 +57,11 @@ public sealed class WebPageTests : ClusterTestBase
             {
                 Nodes = 2,
                 Names = names,
+                // The path of a socket in such a member's directory would be too long.
+                LocalOverrides = new()
+                {
+                    ["postgresql"] = JsonNode.Parse("""{"parameters": {"unix_socket_directories": "."}}"""),
+                },
                 UseWebPage = true,
                 UseWitness = false,
             }
