@@ -90,6 +90,7 @@ internal static class WebScreenshot
                 DeviceScaleFactor = 1.5,
             }
         );
+        await page.EvaluateExpressionAsync("scrollTo(0, 0)");
         await page.ScreenshotAsync(path);
     }
 }

@@ -53,8 +53,9 @@ internal sealed class DoctorCommand : CtlCommand
             UsageExitCode = UnknownExitCode,
             Details =
             [
-                "The first lines show whether applications can write, a failover would work, the data could be restored, "
-                    + "and access is protected. Each problem follows with its cause and a command. Nothing is changed.",
+                "The first lines show whether applications can write, a failover would work, the data could be "
+                    + "restored, and access is protected. Each problem follows with its cause and a command. "
+                    + "Nothing is changed.",
                 "The exit code is that of a Nagios plugin: 0 if all is well, 1 for a warning, 2 for a critical "
                     + "finding, and 3 if nothing is wrong but something could not be checked.",
             ],
