@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
@@ -13,6 +14,7 @@ using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Lifecycle;
+using HaAgent.Postgres.Operations;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Reconfiguration;
@@ -126,6 +128,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
     public PostgresDoctor Doctor => new(_context);
+
+    public IServerRestarts Restarts => new ServerRestarts(_context);
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;

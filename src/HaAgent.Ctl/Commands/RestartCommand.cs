@@ -103,6 +103,8 @@ internal sealed class RestartCommand : CtlCommand
             return;
         }
 
+        // A setting that prevents a start must fail on a replica, before the leader is stopped.
+        members = [.. members.OrderBy(member => !context.IsPatronictl && member.Name == cluster.LeaderName)];
         await ConfirmAsync(context, members, scheduledAt, args.Has(Pending));
         var request = await BuildRequestAsync(context, args, scheduledAt);
         if (scheduledAt is not null && ClusterConfig.From(cluster).Modes.IsPaused)
@@ -197,6 +199,16 @@ internal sealed class RestartCommand : CtlCommand
 
             report.Print(member, "restart", response, DescribeResponse(member, response));
             await context.Terminal.Out.FlushAsync(); // the next restart may take minutes
+            if (response.Status != 200 && !isScheduled && !context.IsPatronictl)
+            {
+                var rest = members.SkipWhile(other => other != member).Skip(1).ToArray();
+                context.MarkFailed(
+                    rest.Length == 0
+                        ? null
+                        : $"Stopped before {MemberSelection.JoinNames(rest)}. See haagentctl doctor."
+                );
+                break;
+            }
         }
 
         report.Finish();

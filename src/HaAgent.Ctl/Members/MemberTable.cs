@@ -287,6 +287,7 @@ internal sealed class MemberTable
         var notes =
             (_config.DescribeShortTiming() is { } timing ? $" Timing: {timing}\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
+            + string.Concat(_cluster.Operations.Describe().Select(line => $" Operation: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(FormatRecreatedSlotWarning))
             + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))
             + string.Concat(_members.SelectMany(GetFooterLines));

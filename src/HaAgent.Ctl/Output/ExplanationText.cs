@@ -16,6 +16,11 @@ internal sealed class ExplanationText(bool useColor)
     public string Render(ClusterExplanation explanation)
     {
         AppendLine("", explanation.Summary, explanation.Leader is null ? AnsiColor.Red : AnsiColor.Bold);
+        foreach (var operation in explanation.Operations)
+        {
+            AppendLine("Operation: ", operation);
+        }
+
         var others = explanation.Health.Problems.RemoveAll(problem => problem.Findings.Any(finding => finding.IsFault));
         foreach (var problem in explanation.Health.Problems.Except(others))
         {

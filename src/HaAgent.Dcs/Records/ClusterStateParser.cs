@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Dcs.Records;
@@ -68,6 +69,8 @@ public static class ClusterStateParser
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
+            Operations = ReadOperations(Find(DcsKeys.Operation), last, problems),
+            OperationsVersion = Find(DcsKeys.Operation)?.Version ?? DcsVersion.Absent,
             Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
@@ -90,6 +93,22 @@ public static class ClusterStateParser
             .Select(key => key.Version)
             .DefaultIfEmpty()
             .MaxBy(version => version.ToNumber());
+
+    private static OperationRecord ReadOperations(RecordValue? key, ClusterState last, RecordProblems problems)
+    {
+        if (key is null)
+        {
+            return OperationRecord.None;
+        }
+
+        if (JsonInput.Deserialize(key.Value, OperationJson.Default.OperationRecord) is { } record)
+        {
+            return record;
+        }
+
+        problems.Add(key, "the value is not an operation that this version knows");
+        return last.Operations with { Last = null };
+    }
 
     private static string ReadInitialize(RecordValue key, RecordProblems problems)
     {

@@ -30,6 +30,7 @@ public sealed class DcsKeys
     internal const string VoluntaryFailover = "haagent/voluntary_failover";
 
     internal const string PoolerPause = "haagent/pooler_pause";
+    internal const string Operation = "haagent/operation";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
@@ -77,6 +78,7 @@ public sealed class DcsKeys
             DcsRecord.Timelines => Timelines,
             DcsRecord.VoluntaryFailover => VoluntaryFailover,
             DcsRecord.PoolerPause => PoolerPause,
+            DcsRecord.Operation => Operation,
             DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };

@@ -24,6 +24,7 @@ public static class ClusterExplainer
             Summary = summary,
             Forecast = $"{premise}, {outcome}",
             Health = ClusterFindings.Assess(survey),
+            Operations = [.. survey.Cluster.Operations.Describe()],
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
             BytesAtRisk = GetBytesAtRisk(survey, successors),

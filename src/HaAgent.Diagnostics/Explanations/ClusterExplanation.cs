@@ -17,6 +17,9 @@ public sealed record ClusterExplanation
     /// <summary>The answers to the four questions, and the findings.</summary>
     public required Assessment Health { get; init; }
 
+    /// <summary>Clauses on the running operation and on the drained members.</summary>
+    public ImmutableArray<string> Operations { get; init; } = [];
+
     /// <summary>The member that holds the leader lock; null if there is none or the DCS is unavailable.</summary>
     public string? Leader { get; init; }
 

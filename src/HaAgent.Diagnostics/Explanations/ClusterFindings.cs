@@ -3,6 +3,7 @@ using System.Text.Json;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.Quantities;
 
@@ -11,16 +12,6 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <summary>Combines the members' own findings with those that only the whole cluster shows. Pure.</summary>
 public static class ClusterFindings
 {
-    /// <summary>A standby does not run with a lower value of these parameters than the primary.</summary>
-    private static readonly string[] StandbyLimits =
-    [
-        "max_connections",
-        "max_locks_per_transaction",
-        "max_prepared_transactions",
-        "max_wal_senders",
-        "max_worker_processes",
-    ];
-
     public static Assessment Assess(ClusterSurvey survey) =>
         Assessment.Create(Find(survey), survey.Settings.SilencedFindings);
 
@@ -46,6 +37,7 @@ public static class ClusterFindings
             .. CheckFailover(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
+            .. CheckOperation(survey),
         ];
     }
 
@@ -266,58 +258,66 @@ public static class ClusterFindings
         );
     }
 
-    /// <summary>Advises only the next step, because a replica must see the primary's restart before its own.</summary>
-    private static IEnumerable<Finding> CheckPendingRestart(ClusterSurvey survey)
-    {
-        var pending = survey.Reports.Where(report => report.Document.IsTrue("pending_restart")).ToList();
-        var leader = pending.Find(report => report.Name == survey.Cluster.LeaderName);
-        var lowersLimit = leader is not null && GetLimitIncreases(leader).Any(increase => increase < 0);
-        var raisesLimit = pending
-            .Where(report => report != leader)
-            .SelectMany(GetLimitIncreases)
-            .Any(increase => increase > 0);
-        var (advice, isLeaderNext) = leader switch
+    private static IEnumerable<Finding> CheckPendingRestart(ClusterSurvey survey) =>
+        from report in survey.Reports
+        where report.Document.IsTrue("pending_restart")
+        let changes = GetChanges(report).ToList()
+        let names = changes.Select(change => change.Name).DefaultIfEmpty("a parameter")
+        let values = changes.Select(change => $"'{change.OldValue}' to '{change.NewValue}'")
+        let advice = AdviseRestart(survey)
+        let finding = FindingCatalog.PendingRestart.Warning(
+            $"a restart is pending for {string.Join(", ", names)}",
+            changes.Count == 0 ? null : string.Join(", ", values),
+            advice.Text,
+            advice.Command
+        )
+        select finding with
         {
-            null => ("Restart the replicas.", false),
-            _ when pending.Count == 1 => ("Restart the leader, or switch over.", true),
-            _ when lowersLimit && !raisesLimit => (
-                "Restart the leader first and then the replicas: a replica cannot use a lower limit than the primary.",
-                true
-            ),
-            _ => ("Restart the replicas first, and then the leader.", false),
+            Member = report.Name.Value,
         };
-        return from report in pending
-            let changes = GetChanges(report).ToList()
-            let names = changes.Select(change => change.Name).DefaultIfEmpty("a parameter")
-            let finding = FindingCatalog.PendingRestart.Warning(
-                $"a restart is pending for {string.Join(", ", names)}",
-                changes.Count == 0
-                    ? null
-                    : string.Join(", ", changes.Select(change => $"'{change.Old}' to '{change.New}'")),
-                advice,
-                survey.GetCommands(report.Name).RestartPending(isLeaderNext)
-            )
-            select finding with
-            {
-                Member = report.Name.Value,
-            };
+
+    /// <summary>Where no rollout can run, advises only the next step.</summary>
+    private static (string Text, string Command) AdviseRestart(ClusterSurvey survey)
+    {
+        var commands = survey.GetCommands(NodeName.None);
+        if (survey.Cluster.Members.All(member => member.RunsHaAgent) && !survey.Settings.Pause)
+        {
+            return ("Let the agents restart the members in the right order.", commands.Rollout());
+        }
+
+        var pending = survey
+            .Reports.Where(report => report.Document.IsTrue("pending_restart"))
+            .ToLookup(report => report.Name == survey.Cluster.LeaderName);
+        var lowersLimit = pending[true].SelectMany(GetChanges).Any(change => change.LimitIncrease < 0);
+        var raisesLimit = pending[false].SelectMany(GetChanges).Any(change => change.LimitIncrease > 0);
+        return !pending[false].Any() || (lowersLimit && !raisesLimit)
+            ? ("Restart the leader, and then any replica that still needs it.", commands.RestartPending(onLeader: true))
+            : ("Restart the replicas first.", commands.RestartPending(onLeader: false));
     }
 
-    private static IEnumerable<(string Name, string Old, string New)> GetChanges(MemberReport report)
+    private static IEnumerable<Finding> CheckOperation(ClusterSurvey survey)
+    {
+        if (survey.Cluster.Operations.Last is { State: OperationState.Failed } operation)
+        {
+            yield return FindingCatalog.OperationFailed.Warning(
+                operation.Describe(),
+                evidence: null,
+                "Remove the cause and resume the operation, or abort it.",
+                survey.GetCommands(NodeName.None).ShowOperation()
+            );
+        }
+    }
+
+    private static IEnumerable<PendingParameter> GetChanges(MemberReport report)
     {
         return report
             .Document.GetFields("pending_restart_reason")
             .OrderBy(change => change.Name, StringComparer.Ordinal)
-            .Select(change => (change.Name, Read(change, "old_value"), Read(change, "new_value")));
+            .Select(change => new PendingParameter(change.Name, Read(change, "old_value"), Read(change, "new_value")));
 
         static string Read(JsonProperty change, string key) =>
             new SecretRedactor().MaskParameter(change.Name, change.Value.GetField(key).ToString());
     }
-
-    private static IEnumerable<long?> GetLimitIncreases(MemberReport report) =>
-        from change in GetChanges(report)
-        where StandbyLimits.Contains(change.Name)
-        select ValueParsers.ParseInteger(change.New) - ValueParsers.ParseInteger(change.Old);
 
     private static IEnumerable<Finding> CheckVersions(ClusterSurvey survey)
     {

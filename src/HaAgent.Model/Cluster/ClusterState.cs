@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -72,6 +73,11 @@ public sealed record ClusterState
 
     /// <summary>The version of <c>/haagent/pooler_pause</c>, even if its value is invalid.</summary>
     public DcsVersion PoolerPauseVersion { get; init; }
+
+    public OperationRecord Operations { get; init; } = OperationRecord.None;
+
+    /// <summary>The version of <c>/haagent/operation</c>, even if its value is invalid.</summary>
+    public DcsVersion OperationsVersion { get; init; }
 
     /// <summary>
     /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.

@@ -144,6 +144,7 @@ public enum DcsRecord
     Timelines,
     VoluntaryFailover,
     PoolerPause,
+    Operation,
 
     /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
     Leader,

@@ -163,6 +163,7 @@ public static class EventKinds
     public const string Resume = "resume";
     public const string ConfigChange = "config_change";
     public const string Request = "request";
+    public const string Operation = "operation";
     public const string Problem = "problem";
     public const string ProblemResolved = "problem_resolved";
     public const string MemberLeft = "member_left";
@@ -182,6 +183,7 @@ public static class EventKinds
         Resume,
         ConfigChange,
         Request,
+        Operation,
         Problem,
         ProblemResolved,
         MemberLeft,

@@ -69,6 +69,10 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string Reload() => Ctl("reload", member.Value);
 
+    public string Rollout() => Ctl("rollout");
+
+    public string ShowOperation() => Ctl("operation", "status");
+
     public string Restart() => Ctl("restart", member.Value);
 
     public string RestartPending(bool onLeader) =>

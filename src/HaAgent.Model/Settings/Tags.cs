@@ -47,6 +47,13 @@ public sealed record Tags
             Json = JsonWith(tags => (tags["nosync"], tags["sync_priority"]) = (true, 0)),
         };
 
+    internal Tags WithNoLoadBalance() =>
+        this with
+        {
+            NoLoadBalance = true,
+            Json = JsonWith(tags => tags["noloadbalance"] = true),
+        };
+
     private string JsonWith(Action<JsonObject> change)
     {
         var tags = JsonNode.Parse(Json)?.AsObject() ?? [];

@@ -23,6 +23,9 @@ internal sealed record FilePlan(
 )
 {
     public bool IsStandbyLeader => Source?.Remote is not null;
+
+    /// <summary>The options of a <see cref="StartFallback"/>; empty for a start with the configured values.</summary>
+    public string[] FallbackArguments { get; init; } = [];
 }
 
 /// <summary>Writes the server's configuration and signal files. All methods perform blocking I/O.</summary>
@@ -81,6 +84,7 @@ internal sealed class ServerFiles(
             "--data-directory=" + options.DataDirectory,
             "--config-file=" + GetConfPath(plan.Configuration),
             .. plan.Parameters.BuildCommandLine(),
+            .. plan.FallbackArguments,
         ];
 
     public string GetConfPath(PostgresEffectiveConfiguration configuration) =>

@@ -100,8 +100,16 @@ internal sealed class PostmasterStarter(
             result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
 
+        if (result.Outcome == StartOutcome.Failed && context.Fallback.ReadArguments() is [_, ..] previous)
+        {
+            context.Warn($"PostgreSQL did not start, so its previous settings are tried: {result.Detail}");
+            filePlan = filePlan with { FallbackArguments = previous };
+            result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
+        }
+
         if (result.Outcome == StartOutcome.Running)
         {
+            context.Fallback.RecordStart(filePlan.FallbackArguments.Length > 0 ? firstResult.Detail : null);
             if (filePlan.KeepsHba)
             {
                 PgLog.StartedWithLastHba(context.Log, firstResult.Detail);

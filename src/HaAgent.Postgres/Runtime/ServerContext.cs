@@ -47,6 +47,7 @@ internal sealed class ServerContext : IDisposable
         SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration, () => Binary.LastVersion);
         Files = new ServerFiles(options, Backups, SyncStandbyNames);
         Layout = new ConfigLayoutValidator(options);
+        Fallback = new StartFallback(options);
         LogConfigurationWarnings();
         if (DebianAutostart.GetWarning(options) is { } warning)
         {
@@ -99,6 +100,8 @@ internal sealed class ServerContext : IDisposable
     public ConfigFileBackups Backups { get; }
 
     public ConfigLayoutValidator Layout { get; }
+
+    public StartFallback Fallback { get; }
 
     public ReadingCache Readings { get; } = new();
 

@@ -14,6 +14,7 @@ using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Effects;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -173,6 +174,7 @@ internal sealed class Cycle(
     {
         settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
         settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
+        settings = MemberSteps.AddTags(settings, loop.Node.State.Dcs.Last, dependencies.Identity.Name);
         return
             !settings.Tags.NoFailover
             && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null

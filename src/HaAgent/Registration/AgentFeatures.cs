@@ -12,6 +12,7 @@ internal static class AgentFeatures
     public static IReadOnlyList<IAgentFeature> All { get; } =
     [
         new Doctor.DoctorFeature(),
+        new Operations.OperationFeature(),
         new Web.WebFeature(),
         new Routing.Clients.ClientAddressFeature(),
         new Routing.HaProxy.HaProxyFeature(),

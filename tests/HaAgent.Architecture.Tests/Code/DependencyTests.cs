@@ -16,6 +16,7 @@ public class DependencyTests
         ["HaAgent.Core"] = ["HaAgent.Model"],
         ["HaAgent.Diagnostics"] = ["HaAgent.Core"],
         ["HaAgent.Runtime"] = ["HaAgent.Diagnostics"],
+        ["HaAgent.Operations"] = ["HaAgent.Diagnostics"],
         ["HaAgent.Linux"] = [],
         ["HaAgent.Configuration"] = ["HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
         ["HaAgent.Net"] = ["HaAgent.Linux", "HaAgent.Model"],
@@ -31,6 +32,7 @@ public class DependencyTests
             "HaAgent.Dcs",
             "HaAgent.Diagnostics",
             "HaAgent.Net",
+            "HaAgent.Operations",
         ],
         ["HaAgent"] =
         [
@@ -40,6 +42,7 @@ public class DependencyTests
             "HaAgent.Guard",
             "HaAgent.Linux",
             "HaAgent.Net",
+            "HaAgent.Operations",
             "HaAgent.Postgres",
             "HaAgent.Runtime",
         ],

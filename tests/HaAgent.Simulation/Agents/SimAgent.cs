@@ -10,10 +10,13 @@ using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Operations;
 using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Consul;
@@ -58,6 +61,8 @@ internal sealed record SimAgentEnvironment
 
     /// <summary>Returns the current contents of the configuration file.</summary>
     public required Func<LocalSettings> ReadLocalSettings { get; init; }
+
+    public required Func<int?> GetOutdatedPid { get; init; }
 }
 
 /// <summary>One agent process. It runs the real HA loop and the real DCS client on simulated resources.</summary>
@@ -68,6 +73,7 @@ internal sealed class SimAgent
     private readonly SimClock _clock;
     private readonly IPostgresServer _postgres;
     private HaLoop? _loop;
+    private OperationRunner? _operations;
     private IDcs? _dcs;
     private NodeState? _lastState;
 
@@ -126,6 +132,13 @@ internal sealed class SimAgent
 
     /// <summary>True once the agent has received a shutdown request. The shutdown may still be in progress.</summary>
     public bool IsShutdownRequested { get; private set; }
+
+    public void StartOperation(OperationRequest request)
+    {
+        var cluster = StatusCache.Latest!.Cluster!;
+        var operation = OperationTransitions.Start(cluster, request, UtcNow);
+        _loopContext.Start(() => _ = _operations!.WriteAsync(cluster, operation, CancellationToken.None));
+    }
 
     public void RequestShutdown() =>
         Process.Deliver(() =>
@@ -295,7 +308,24 @@ internal sealed class SimAgent
             }
         );
         _loop.EventApplied += OnEventApplied;
+        _operations = CreateOperationRunner(_dcs, settings);
         _ = RunLoopAsync(_loop);
+    }
+
+    private OperationRunner CreateOperationRunner(IDcs dcs, SimSettings settings)
+    {
+        var member = new LocalMember(StatusCache, Requests, _postgres, dcs, settings, _clock);
+        var steps = new MemberSteps(member, new SimRestarts(_postgres, _environment.GetOutdatedPid));
+        var runner = new OperationRunner(_environment.Identity.Name, dcs, steps.ExecuteAsync, _clock);
+        var run = Task.CompletedTask;
+        StatusCache.Published += status =>
+        {
+            if (run.IsCompletedSuccessfully && status.Cluster is { Operations.Last.IsRunning: true })
+            {
+                run = runner.RunAsync(CancellationToken.None);
+            }
+        };
+        return runner;
     }
 
     private IDcs StartDcs(HaSettings settings, SimRandom random, ILogger log)

@@ -69,6 +69,7 @@ internal sealed class SimNode
             BootstrapConfig = cluster.Plan.BuildDynamicConfig(),
             GetDirectory = () => server.Directory,
             ReadLocalSettings = () => LocalSettings,
+            GetOutdatedPid = () => OutdatedPid,
         };
     }
 
@@ -85,6 +86,9 @@ internal sealed class SimNode
     public SimAgent? Agent { get; private set; }
 
     public string Name => Host.Name;
+
+    /// <summary>The postmaster that a rollout has to replace, or null.</summary>
+    public int? OutdatedPid { get; set; }
 
     /// <summary>The full path of the node's member key in etcd.</summary>
     public string MemberKey { get; }

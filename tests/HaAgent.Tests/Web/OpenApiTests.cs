@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using HaAgent.Doctor;
 using HaAgent.Events;
+using HaAgent.Operations;
 using HaAgent.Rest;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
@@ -42,7 +43,11 @@ public class OpenApiTests
     public async Task RestDescriptionMatchesTheRoutes()
     {
         await using var rest = await TestApiServer.StartAsync(endpoints: status =>
-            [new EventEndpoints(null!), new DoctorEndpoints(null!, status, TestApiServer.Clock)]
+            [
+                new EventEndpoints(null!),
+                new OperationEndpoints(null!, null!),
+                new DoctorEndpoints(null!, status, TestApiServer.Clock),
+            ]
         );
         var types = typeof(RestApi).Assembly.GetTypes().Where(type => type.IsClass);
         Assert.Equal(types.Count(typeof(IRestEndpoints).IsAssignableFrom), rest.Api.Endpoints.Count);

@@ -33,6 +33,7 @@ export function banners(state) {
   return [
     cluster.is_dcs_available ? nothing : dcsBanner(cluster),
     cluster.scheduled_switchover ? scheduleBanner(cluster.scheduled_switchover) : nothing,
+    cluster.why.operations.map((text) => notice("accent", html`<strong>Operation:</strong> ${text}.`, "restart")),
   ];
 }
 

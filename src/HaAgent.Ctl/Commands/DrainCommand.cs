@@ -1,0 +1,46 @@
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
+using HaAgent.Model.Operations;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>drain</c>: takes a member out of service.</summary>
+internal sealed class DrainCommand : CtlCommand
+{
+    public static readonly ArgumentSpec Member = new("MEMBER_NAME", ArgumentArity.One);
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "drain",
+            "Take a member out of service for maintenance of its host.",
+            [CommonOptions.OptionalCluster, Member],
+            [OperationCommand.DrainTime, .. OperationCommand.StartOptions]
+        )
+        {
+            Topic = CommandTopic.MemberManagement,
+            Details = ["The member keeps replicating, but neither leads, confirms commits nor gets reads."],
+            Examples = [new CommandExample("drain n1", "Prepare the host of n1 for a reboot.")],
+        };
+
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        OperationCommand.StartAsync(args, context, new(OperationKind.Drain, args.GetFirst(Member)));
+}
+
+/// <summary><c>undrain</c>: reverses <see cref="DrainCommand"/>.</summary>
+internal sealed class UndrainCommand : CtlCommand
+{
+    public override CommandSpec Spec { get; } =
+        new(
+            "undrain",
+            "Return a drained member to service.",
+            [CommonOptions.OptionalCluster, DrainCommand.Member],
+            OperationCommand.StartOptions
+        )
+        {
+            Topic = CommandTopic.MemberManagement,
+            Examples = [new CommandExample("undrain n1", "Use n1 again as soon as it has caught up.")],
+        };
+
+    public override Task RunAsync(ParsedArguments args, CtlContext context) =>
+        OperationCommand.StartAsync(args, context, new(OperationKind.Undrain, args.GetFirst(DrainCommand.Member)));
+}

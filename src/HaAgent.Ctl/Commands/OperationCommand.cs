@@ -1,0 +1,98 @@
+using HaAgent.Ctl.Errors;
+using HaAgent.Model.Formats;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Operations;
+using HaAgent.Model.Operations;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>operation</c>: shows, resumes or aborts the latest operation.</summary>
+internal sealed class OperationCommand : CtlCommand
+{
+    /// <summary>The options of every command that starts an operation.</summary>
+    public static readonly OptionSpec[] StartOptions =
+    [
+        DryRunReport.Option,
+        CommonOptions.Force,
+        CommonOptions.Reason,
+        CommonOptions.Help,
+    ];
+
+    public static readonly OptionSpec DrainTime = new(
+        ["--drain-time"],
+        OptionKind.Integer,
+        "How long the load balancer gets to move the reads off a member. The default is 10.",
+        "SECONDS"
+    );
+
+    private static readonly ArgumentSpec Action = new("ACTION", ArgumentArity.One)
+    {
+        Choices = ["status", "resume", "abort"],
+    };
+
+    private static readonly OptionSpec Wait = new(["--wait"], OptionKind.Flag, "With status, wait for the end.");
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "operation",
+            "Show, resume or abort a rollout or another operation.",
+            [CommonOptions.OptionalCluster, Action],
+            [Wait, .. StartOptions]
+        )
+        {
+            Topic = CommandTopic.MemberManagement,
+            Details =
+            [
+                "ACTION is status, resume or abort. The exit code of status is 1 after a failure or an abort.",
+                "An abort undoes no step. A restart or a switchover that has begun is completed.",
+            ],
+            Examples = [new CommandExample("operation status --wait", "Follow the running operation.")],
+        };
+
+    public static Task StartAsync(ParsedArguments args, CtlContext context, OperationRequest request) =>
+        new OperationClient(context).RunAsync(
+            request with
+            {
+                DrainSeconds = (int?)args.GetNumber(DrainTime) ?? request.DrainSeconds,
+            },
+            args.Has(DryRunReport.Option)
+        );
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
+    {
+        var (cluster, client) = (await context.Dcs.ReadAsync(), new OperationClient(context));
+        NameResolver.CheckExists(context, cluster, context.ClusterName);
+        switch (args.GetFirst(Action), cluster.Operations.Last)
+        {
+            case ("status", null):
+                context.Terminal.WriteLine("No operation is recorded.");
+                break;
+            case ("status", { IsRunning: true } running) when args.Has(Wait):
+                await client.FollowAsync(running);
+                break;
+            case ("status", { } last):
+                context.Terminal.WriteLine($"Started: {IsoTime.FormatWithSpace(last.StartedAt)}");
+                context.Terminal.Out.Write(
+                    string.Concat(OperationClient.DescribeProgress(cluster, last).Select(line => $"  {line}\n"))
+                );
+                client.PrintResult(last);
+                break;
+            case ("resume", { State: not OperationState.Succeeded } stopped):
+                await StartAsync(args, context, stopped.Request);
+                break;
+            case ("abort", { State: OperationState.Running or OperationState.Failed } open):
+                context.Terminal.WriteLine($"Status: {open.Describe()}");
+                if (!args.Has(DryRunReport.Option))
+                {
+                    await context.ConfirmAsync("Abort it?", "Nothing was changed.");
+                    await client.AbortAsync(cluster);
+                }
+
+                break;
+            default:
+                throw new CtlException($"There is no operation to {args.GetFirst(Action)}.");
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using System.Text.Json.Serialization;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Operations;
+
+/// <summary>The key <c>haagent/operation</c>: the latest operation, and the results that outlast one.</summary>
+/// <param name="Drained">The members that are out of service until an operator returns them.</param>
+public sealed record OperationRecord(string[] Drained, ClusterOperation? Last = null)
+{
+    public static readonly OperationRecord None = new(Drained: []);
+
+    public bool IsDrained(NodeName member) => Drained.Contains(member.Value);
+
+    public bool IsRestartingReplica(NodeName member) =>
+        Last is { IsRunning: true, Current: { Action: StepAction.RestartReplica } step } && step.Member == member.Value;
+
+    /// <summary>Returns the clauses that <c>list</c> and the web page show.</summary>
+    public IEnumerable<string> Describe()
+    {
+        var drained = Drained.Select(member => $"{PrintableText.Escape(member)} is drained");
+        return Last is { IsRunning: true } ? drained.Prepend(Last.Describe()) : drained;
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true
+)]
+[JsonSerializable(typeof(OperationRecord))]
+public sealed partial class OperationJson : JsonSerializerContext;

@@ -1,0 +1,82 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Operations.Plans;
+
+/// <summary>Takes a member out of service, so that its host can be maintained.</summary>
+internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation) : OperationPlan(cluster, operation)
+{
+    public override string PointOfNoReturn => "None. haagentctl undrain returns the member to service.";
+
+    private string Name => Operation.Request.Member ?? "";
+
+    /// <summary>The number of standbys that could confirm commits afterward.</summary>
+    private int SyncCandidateCount => OtherReplicas.Count(CanConfirm) - (Name == Leader ? 1 : 0);
+
+    private IEnumerable<Member> OtherReplicas => Replicas.Where(replica => replica.Name.Value != Name);
+
+    public override IEnumerable<OperationStep> GetSteps()
+    {
+        if (Name == Leader)
+        {
+            yield return new(StepAction.Switchover, Name);
+        }
+
+        if (Name == Leader || Operation.Finished is not [.., { Step.Action: StepAction.LeaveService }])
+        {
+            yield return new(StepAction.LeaveService, Name);
+        }
+    }
+
+    public override string? FindObstacle() =>
+        Cluster.FindMember(new(Name)) is null
+            ? $"no agent named \"{Name}\" is running; see haagentctl list"
+            : base.FindObstacle() ?? FindPause();
+
+    public override IEnumerable<string> FindWarnings(HaSettings settings)
+    {
+        if (OtherReplicas.Count(CanLead) <= (Name == Leader ? 1 : 0))
+        {
+            yield return "no member will be left to take over from the leader";
+        }
+
+        if (settings.Sync.IsOn && SyncCandidateCount < settings.Sync.NodeCount)
+        {
+            yield return $"commits will have {SyncCandidateCount} of {settings.Sync.NodeCount} synchronous standbys";
+        }
+    }
+
+    protected override string? FindOwnRefusal(HaSettings settings)
+    {
+        if (Name == Leader && !Replicas.Any(CanLead))
+        {
+            return "no other member can become the leader; see haagentctl why";
+        }
+
+        return settings.Sync is { IsOn: true, IsStrict: true } && SyncCandidateCount <= 0
+            ? "commits would be blocked; add a standby, or turn off synchronous_mode_strict"
+            : null;
+    }
+}
+
+/// <summary>Returns a drained member to service. That must also work while it is the only one left.</summary>
+internal sealed class UndrainPlan(ClusterState cluster, ClusterOperation operation) : OperationPlan(cluster, operation)
+{
+    public override string PointOfNoReturn => "None.";
+
+    private NodeName Name => new(Operation.Request.Member ?? "");
+
+    public override IEnumerable<OperationStep> GetSteps() =>
+        Operation.Finished.Length == 0 && !Cluster.IsUnlocked && Cluster.FindMember(Name) is not null
+            ? [new(StepAction.CatchUp, Name.Value)]
+            : [];
+
+    public override string? FindObstacle() => null;
+
+    protected override string? FindOwnRefusal(HaSettings settings) =>
+        Cluster.Operations.IsDrained(Name) || Cluster.FindMember(Name) is not null
+            ? null
+            : $"the cluster has no member \"{Name}\"; see haagentctl list";
+}

@@ -1,0 +1,72 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Operations.Plans;
+
+/// <summary>Derives the checks and the remaining steps of an operation from a DCS snapshot. Pure.</summary>
+public abstract class OperationPlan(ClusterState cluster, ClusterOperation operation)
+{
+    protected ClusterState Cluster => cluster;
+
+    protected ClusterOperation Operation => operation;
+
+    protected string Leader => cluster.LeaderName.Value;
+
+    protected IEnumerable<Member> Replicas => cluster.Members.Where(member => member.Name != cluster.LeaderName);
+
+    public static OperationPlan For(ClusterState cluster, ClusterOperation operation) =>
+        operation.Request.Kind switch
+        {
+            OperationKind.Rollout => new RolloutPlan(cluster, operation),
+            OperationKind.Drain => new DrainPlan(cluster, operation),
+            OperationKind.Undrain => new UndrainPlan(cluster, operation),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+
+    /// <summary>A sentence on what cannot be undone.</summary>
+    public abstract string PointOfNoReturn { get; }
+
+    /// <summary>Returns the steps that remain if the leader stays the same and none fails.</summary>
+    public abstract IEnumerable<OperationStep> GetSteps();
+
+    /// <summary>Returns why no step may begin at present, with the remedy; null if one may.</summary>
+    public virtual string? FindObstacle() =>
+        cluster.LeaderMember is { IsRunning: true } ? null : "no leader is running; see haagentctl why";
+
+    /// <summary>Returns why the operation may not start or be resumed, with the remedy; null if it may.</summary>
+    public string? FindRefusal(HaSettings settings)
+    {
+        const int MaxDrainSeconds = 3600;
+        return cluster switch
+        {
+            { Operations.Last: { IsRunning: true } other } =>
+                $"the {other.Request} is running; wait for it, or run haagentctl operation abort",
+            _ when cluster.IsUnreadable(DcsRecord.Operation) =>
+                "the DCS key haagent/operation is unreadable; upgrade HaAgent, or delete the key",
+            _ when operation.Request.DrainSeconds is < 0 or > MaxDrainSeconds =>
+                $"the drain time is {operation.Request.DrainSeconds}; use 0 to {MaxDrainSeconds} seconds",
+            _ => FindObstacle() ?? FindPatroni() ?? FindOwnRefusal(settings),
+        };
+    }
+
+    /// <summary>Returns clauses on the risks that the operator accepts with the start.</summary>
+    public virtual IEnumerable<string> FindWarnings(HaSettings settings) => [];
+
+    protected virtual string? FindOwnRefusal(HaSettings settings) => null;
+
+    protected string? FindPause() =>
+        cluster.Members.Any(member => member.Pause) ? "the cluster is paused; run haagentctl resume" : null;
+
+    protected bool CanLead(Member replica) =>
+        replica is { IsRunning: true, Tags.NoFailover: false } && (!cluster.Sync.IsActive || CanConfirm(replica));
+
+    protected bool CanConfirm(Member replica) =>
+        replica is { IsRunning: true, Tags: { NoSync: false, NoStream: false, SyncPriority: > 0 } }
+        && !Replicas.Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
+
+    private string? FindPatroni() =>
+        GetSteps().FirstOrDefault(step => cluster.FindMember(new(step.Member)) is { RunsHaAgent: false }) is { } found
+            ? $"{found.Member} runs Patroni; migrate it to HaAgent first"
+            : null;
+}

@@ -1,0 +1,78 @@
+using HaAgent.Core.Node;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Operations.Plans;
+
+/// <summary>Restarts the members that need it, one at a time, and the leader only after the replicas.</summary>
+internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operation) : OperationPlan(cluster, operation)
+{
+    public override string PointOfNoReturn => "None. To go back, restore the settings and roll them out.";
+
+    public override IEnumerable<OperationStep> GetSteps() =>
+        Array.FindAll(Operation.Members, name => Operation.GetOutcome(name) is null) is [_, ..] uncheckedMembers
+            ? uncheckedMembers.Select(name => new OperationStep(StepAction.CheckRestart, name))
+            : GetRestarts();
+
+    public override string? FindObstacle()
+    {
+        var down = Array.Find(Operation.Members, name => Cluster.FindMember(new(name)) is not { IsRunning: true });
+        return base.FindObstacle() ?? FindPause() ?? DescribeDown(down);
+    }
+
+    public override IEnumerable<string> FindWarnings(HaSettings settings)
+    {
+        var effect = settings.Sync.IsStrict ? "commits wait" : "commits are not replicated synchronously";
+        if (
+            settings.Sync.IsOn
+            && Replicas.Where(CanConfirm).ToList() is [var only]
+            && GetPending(only.Name.Value).CanApply(leader: null)
+        )
+        {
+            yield return $"{only.Name} is the only possible synchronous standby, so {effect} while it restarts";
+        }
+
+        if (GetSteps().FirstOrDefault()?.Member == Leader)
+        {
+            yield return "no replica can try the changes before the leader";
+        }
+    }
+
+    protected override string? FindOwnRefusal(HaSettings settings)
+    {
+        var drained = Cluster.Operations.Drained.Select(GetSlot);
+        var missing = new ClusterSurvey("", Cluster, settings, []).FindMissingMembers().ExceptBy(drained, GetSlot);
+        return DescribeDown(missing.FirstOrDefault());
+
+        static string GetSlot(string name) => new NodeName(name).ToSlotName();
+    }
+
+    private static string? DescribeDown(string? member) =>
+        member is null ? null : $"{member} is not running; see haagentctl doctor";
+
+    private IEnumerable<OperationStep> GetRestarts()
+    {
+        var leader = GetPending(Leader);
+        var lowersLimit = leader.LoweredLimits.Length > 0;
+
+        // The first replica tries the changes, so it is the one whose failure matters least.
+        var replicas = Replicas
+            .OrderBy(replica => Cluster.Sync.Voters.Contains(replica.Name.Value, StringComparer.OrdinalIgnoreCase))
+            .Select(replica => new OperationStep(StepAction.RestartReplica, replica.Name.Value))
+            .ToList();
+        var steps = replicas.FindAll(step => GetPending(step.Member).CanApply(leader));
+        if (leader.CanApply(leader: null))
+        {
+            // A promoted replica would keep the higher limit.
+            var switchesOver = !lowersLimit && !Operation.Request.KeepLeader && Replicas.Any(CanLead);
+            steps.Add(new(switchesOver ? StepAction.Switchover : StepAction.RestartLeader, Leader));
+        }
+
+        return steps.Concat(replicas.Where(step => lowersLimit && GetPending(step.Member).LoweredLimits.Length > 0));
+    }
+
+    private PendingChanges GetPending(string member) => Operation.GetOutcome(member)?.Pending ?? PendingChanges.None;
+}

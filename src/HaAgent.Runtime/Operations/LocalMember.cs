@@ -1,0 +1,164 @@
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
+
+namespace HaAgent.Runtime.Operations;
+
+/// <summary>Lets a step send requests to this member's HA loop, and wait for their effects.</summary>
+/// <remarks>A wait that makes no progress for two minutes throws <see cref="StepFailedException"/>.</remarks>
+public sealed class LocalMember(
+    StatusCache statuses,
+    RequestQueue requests,
+    IServerProbe server,
+    IDcs dcs,
+    ISettingsSource settings,
+    TimeProvider clock
+)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+
+    public NodeStatus Status => statuses.Latest ?? throw new StepFailedException("the agent is starting");
+
+    public NodeName Leader => Status.LastCluster?.LeaderName ?? NodeName.None;
+
+    public bool IsLeader => Leader == Status.Name;
+
+    private Instant Now => Instant.Now(clock);
+
+    /// <summary>Waits until the HA loop has seen the dynamic configuration that the DCS has now.</summary>
+    public async Task WaitForSettingsAsync(CancellationToken cancellationToken)
+    {
+        var fresh = await dcs.ReadFreshAsync(Now + QueryTimeout, cancellationToken) as DcsReading.Available;
+        await WaitAsync(
+            "the agent cannot read the dynamic configuration",
+            status => status.Cluster?.ConfigVersion.IsOlderThan(fresh?.Cluster.ConfigVersion ?? default) == false,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Waits until the server has replayed the WAL that the leader had at the time of the call.</summary>
+    public async Task CatchUpAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    {
+        var (leader, target, replayed, deadline) = (NodeName.None, Lsn.Unknown, Lsn.Unknown, Now + Timeout);
+        while (!IsLeader)
+        {
+            if (Status.Cluster?.LeaderMember is { Position.IsKnown: true } current && current.Name != leader)
+            {
+                leader = current.Name;
+                target = Lsn.Max(current.Position, new(operation.GetOutcome(leader.Value)?.Lsn ?? 0));
+            }
+
+            var sql = await ProbeAsync(cancellationToken);
+            var isCurrent = sql is { IsStreaming: true } && target.IsKnown && sql.Replayed >= target;
+
+            // Such a replica may be delayed on purpose.
+            if (isCurrent || (sql is not null && settings.Current.Tags is { NoFailover: true } or { NoStream: true }))
+            {
+                return;
+            }
+
+            if (sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + Timeout > deadline)
+            {
+                (replayed, deadline) = (sql?.Replayed ?? replayed, Now + Timeout);
+            }
+
+            await PauseAsync(deadline, "the replica does not catch up with the leader", cancellationToken);
+        }
+    }
+
+    internal async Task<SqlReading.Answered?> ProbeAsync(CancellationToken cancellationToken) =>
+        (await server.ProbeAsync(Now + QueryTimeout, cancellationToken)).Sql as SqlReading.Answered;
+
+    /// <param name="failure">What is wrong if the condition never holds.</param>
+    internal async Task<NodeStatus> WaitAsync(
+        string failure,
+        Func<NodeStatus, bool> condition,
+        CancellationToken cancellationToken
+    )
+    {
+        var deadline = Now + Timeout;
+        while (true)
+        {
+            if (Status is var status && condition(status))
+            {
+                return status;
+            }
+
+            await PauseAsync(deadline, failure, cancellationToken);
+        }
+    }
+
+    internal async Task DrainReadsAsync(int seconds, CancellationToken cancellationToken)
+    {
+        await WaitAsync(
+            "the member stays on the read port",
+            status => status.Settings.Tags.NoLoadBalance,
+            cancellationToken
+        );
+        await Task.Delay(TimeSpan.FromSeconds(seconds), clock, cancellationToken);
+    }
+
+    /// <summary>Repeats a rejected request, because a standby or a slot may not be ready right after a restart.</summary>
+    internal async Task RequestAsync(OperatorRequest request, CancellationToken cancellationToken)
+    {
+        var deadline = Now + Timeout;
+        while (true)
+        {
+            var result = await SendAsync(request, cancellationToken);
+            if (result is RequestStatus.Finished { Outcome: RequestOutcome.Done })
+            {
+                return;
+            }
+
+            var (until, text) = result switch
+            {
+                RequestStatus.Finished finished => (Now, finished.Text),
+                RequestStatus.Rejected rejected => (deadline, rejected.Text),
+                _ => (deadline, "the agent is busy"),
+            };
+            await PauseAsync(until, text, cancellationToken);
+            await Task.Delay(RetryInterval, clock, cancellationToken);
+        }
+    }
+
+    private async Task<RequestStatus?> SendAsync(OperatorRequest request, CancellationToken cancellationToken)
+    {
+        var pending = requests.TryEnqueue(request);
+        while (pending is { Finished.IsCompleted: false })
+        {
+            await Task.Delay(PollInterval, clock, cancellationToken);
+        }
+
+        return pending is null ? null : await pending.Finished;
+    }
+
+    private async Task PauseAsync(Instant deadline, string failure, CancellationToken cancellationToken)
+    {
+        await Task.Delay(PollInterval, clock, cancellationToken);
+
+        // An agent that is exiting leaves the step to its successor.
+        if (Status.View is { State.IsShutdownRequested: true })
+        {
+            await Task.Delay(System.Threading.Timeout.InfiniteTimeSpan, clock, cancellationToken);
+        }
+
+        if (Now >= deadline)
+        {
+            var cause = Status.Reported.FirstOrDefault(finding =>
+                finding.IsFault && finding.Member == Status.Name.Value
+            );
+            throw new StepFailedException(
+                cause is null ? failure : $"{failure} ({cause.Cause})",
+                Status.Findings.FirstOrDefault()?.Detail
+            );
+        }
+    }
+}
