@@ -62,6 +62,7 @@ nav:
       - TLS everywhere: deploy/tls.md
   - Operate:
       - Routine operations: operate/operations.md
+      - Rollouts and host maintenance: operate/runbooks.md
       - Explain decisions: operate/why.md
       - Troubleshooting: operate/troubleshooting.md
       - Check the cluster with doctor: operate/doctor.md

@@ -41,7 +41,8 @@ public static class OperationTransitions
     /// <summary>Returns the record with the new state of the operation, and with its lasting effects.</summary>
     internal static OperationRecord Apply(OperationRecord record, ClusterOperation operation)
     {
-        record = record with { Last = operation };
+        var scheduled = record.Scheduled.Prepend(operation.Schedule).OfType<ScheduledRun>();
+        record = record with { Last = operation, Scheduled = [.. scheduled.DistinctBy(run => run.Entry)] };
         return operation switch
         {
             { Current: { Action: StepAction.LeaveService, Member: var member } } => record with
@@ -53,6 +54,12 @@ public static class OperationTransitions
                 {
                     Drained = [.. record.Drained.Except([member])],
                 },
+            { State: OperationState.Succeeded, Request.Kind: OperationKind.Verify } => record with
+            {
+                VerifiedAt = operation.StartedAt,
+                VerifyError = null,
+            },
+            { Failure.Error: { } error, Request.Kind: OperationKind.Verify } => record with { VerifyError = error },
             _ => record,
         };
     }

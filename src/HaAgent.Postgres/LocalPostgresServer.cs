@@ -158,7 +158,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         var server = new LocalPostgresServer(
             new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
         );
-        string[] markers = [PgCtl.MarkerVariable, WalArchiveCommands.MarkerVariable];
+        string[] markers = [PgCtl.MarkerVariable, WalArchiveCommands.MarkerVariable, BackupTool.MarkerVariable];
         foreach (var process in await OrphanedTools.KillAllAsync(options, clock, markers))
         {
             PgLog.OrphanedToolKilled(log, process);
@@ -190,6 +190,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     /// </param>
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
+
+    /// <param name="settings">The local configuration.</param>
+    public BackupTool GetBackupTool(JsonObject settings) => new(_context, settings);
 
     public void RequestProbe() => _monitor.RequestPoll();
 

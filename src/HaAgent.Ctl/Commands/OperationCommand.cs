@@ -1,9 +1,9 @@
-using HaAgent.Ctl.Errors;
-using HaAgent.Model.Formats;
-using HaAgent.Ctl.Members;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Operations;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 
 namespace HaAgent.Ctl.Commands;
@@ -38,7 +38,7 @@ internal sealed class OperationCommand : CtlCommand
         new(
             "operation",
             "Show, resume or abort a rollout or another operation.",
-            [CommonOptions.OptionalCluster, Action],
+            [Action, CommonOptions.OptionalCluster],
             [Wait, .. StartOptions]
         )
         {
@@ -87,7 +87,7 @@ internal sealed class OperationCommand : CtlCommand
                 if (!args.Has(DryRunReport.Option))
                 {
                     await context.ConfirmAsync("Abort it?", "Nothing was changed.");
-                    await client.AbortAsync(cluster);
+                    await client.AbortAsync();
                 }
 
                 break;

@@ -1,6 +1,6 @@
-using HaAgent.Client.Requests;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
@@ -38,13 +38,29 @@ internal sealed class OperationClient(CtlContext context)
         }
 
         await context.ConfirmAsync($"Start the {request}?", "Aborted. Nothing was changed.");
-        var started = await SendToAnyAsync(HttpMethod.Post, cluster, request);
+        var started = await SendToAnyAsync(
+            HttpMethod.Post,
+            "operation",
+            request,
+            OperationJson.Default.ClusterOperation
+        );
         Print("The agents continue even if this command is interrupted.");
         await FollowAsync(started);
     }
 
-    public async Task AbortAsync(ClusterState cluster) =>
-        Print($"Success: {(await SendToAnyAsync(HttpMethod.Delete, cluster, request: null)).Describe()}");
+    public async Task AbortAsync()
+    {
+        var aborted = await SendToAnyAsync(
+            HttpMethod.Delete,
+            "operation",
+            null,
+            OperationJson.Default.ClusterOperation
+        );
+        Print($"Success: {aborted.Describe()}");
+    }
+
+    public Task<BackupInfo[]> ListBackupsAsync() =>
+        SendToAnyAsync(HttpMethod.Post, "list-backups", null, OperationJson.Default.BackupInfoArray);
 
     /// <summary>Prints each step as it begins, until the operation ends.</summary>
     /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
@@ -146,23 +162,25 @@ internal sealed class OperationClient(CtlContext context)
 
         Print(
             steps.Exists(step => step.Action is StepAction.Switchover or StepAction.RestartLeader)
-                ? "Interruption of writes: Once, usually for seconds. Only clients of a managed PgBouncer stay connected."
+                ? "Interruption of writes: Once, usually for seconds. Clients of a managed PgBouncer only wait."
                 : "Interruption of writes: None."
         );
         Print($"Point of no return: {plan.PointOfNoReturn}");
     }
 
-    private async Task<ClusterOperation> SendToAnyAsync(
+    private async Task<T> SendToAnyAsync<T>(
         HttpMethod method,
-        ClusterState cluster,
-        OperationRequest? request
+        string path,
+        OperationRequest? request,
+        JsonTypeInfo<T> type
     )
+        where T : class
     {
-        foreach (var member in cluster.Members.Where(member => member.RunsHaAgent))
+        foreach (var member in (await context.Dcs.ReadAsync()).Members.Where(member => member.RunsHaAgent))
         {
-            if (await SendAsync(method, member, "operation", request) is { IsUnsent: false } reply)
+            if (await SendAsync(method, member, path, request) is { IsUnsent: false } reply)
             {
-                return Parse(member, reply, OperationJson.Default.ClusterOperation);
+                return Parse(member, reply, type);
             }
         }
 

@@ -297,14 +297,20 @@ public static class ClusterFindings
 
     private static IEnumerable<Finding> CheckOperation(ClusterSurvey survey)
     {
-        if (survey.Cluster.Operations.Last is { State: OperationState.Failed } operation)
+        if (
+            survey.Cluster.Operations.Last is
+            { State: OperationState.Failed, Request.Kind: not OperationKind.Verify } operation
+        )
         {
             yield return FindingCatalog.OperationFailed.Warning(
                 operation.Describe(),
                 evidence: null,
                 "Remove the cause and resume the operation, or abort it.",
                 survey.GetCommands(NodeName.None).ShowOperation()
-            );
+            ) with
+            {
+                Question = operation.Request.Kind == OperationKind.Backup ? Question.Restore : Question.Failover,
+            };
         }
     }
 

@@ -71,7 +71,13 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string Rollout() => Ctl("rollout");
 
-    public string ShowOperation() => Ctl("operation", "status");
+    public string ShowOperation() => Ctl("operation status");
+
+    public string CreateBackup() => Ctl("backup create");
+
+    public string ListBackups() => Ctl("backup list");
+
+    public string VerifyBackup() => Ctl("backup verify");
 
     public string Restart() => Ctl("restart", member.Value);
 

@@ -116,6 +116,12 @@ public static class FindingCatalog
     public static readonly FindingKind ArchiveOnSource = Add("archive_on_source", Restore, Setup);
     public static readonly FindingKind DurabilityOff = Add("durability_off", Restore, Setup);
 
+    // The backups.
+    public static readonly FindingKind BackupMissing = Add("backup_missing", Restore, Setup | Shared | Decisive);
+    public static readonly FindingKind BackupOld = Add("backup_old", Restore, Shared);
+    public static readonly FindingKind RestoreTestFailed = Add("restore_test_failed", Restore, Shared);
+    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);
+
     // The connections between the members.
     public static readonly FindingKind UpstreamUnreachable = Add("upstream_unreachable", Failover);
     public static readonly FindingKind ReplicationLogin = Add("replication_login", Failover);

@@ -22,6 +22,9 @@ public sealed record ClusterOperation(
     /// <summary>Null if the schedule has started the operation.</summary>
     public RequestOrigin? Origin { get; init; }
 
+    /// <summary>Null if an operator has started the operation.</summary>
+    public ScheduledRun? Schedule { get; init; }
+
     [JsonIgnore]
     public bool IsRunning => State == OperationState.Running;
 
@@ -53,7 +56,8 @@ public sealed record OperationRequest(
     OperationKind Kind,
     string? Member = null,
     bool KeepLeader = false,
-    int DrainSeconds = OperationRequest.DefaultDrainSeconds
+    int DrainSeconds = OperationRequest.DefaultDrainSeconds,
+    BackupType Type = BackupType.Full
 )
 {
     /// <summary>HAProxy's usual <c>inter 3s fall 3</c> takes 9 s.</summary>
@@ -64,6 +68,8 @@ public sealed record OperationRequest(
         {
             OperationKind.Drain => $"drain of {Member}",
             OperationKind.Undrain => $"return of {Member} to service",
+            OperationKind.Backup => $"{Type.ToString().ToLowerInvariant()} backup",
+            OperationKind.Verify => "restore test",
             _ => "rollout",
         };
 }
@@ -74,6 +80,8 @@ public enum OperationKind
     Rollout,
     Drain,
     Undrain,
+    Backup,
+    Verify,
 }
 
 [JsonConverter(typeof(SnakeCaseEnumConverter<OperationState>))]

@@ -6,9 +6,17 @@ namespace HaAgent.Model.Operations;
 
 /// <summary>The key <c>haagent/operation</c>: the latest operation, and the results that outlast one.</summary>
 /// <param name="Drained">The members that are out of service until an operator returns them.</param>
-public sealed record OperationRecord(string[] Drained, ClusterOperation? Last = null)
+/// <param name="VerifiedAt">The start of the last successful restore test.</param>
+/// <param name="VerifyError">Why a later restore test has failed, without secrets.</param>
+public sealed record OperationRecord(
+    string[] Drained,
+    ScheduledRun[] Scheduled,
+    ClusterOperation? Last = null,
+    DateTimeOffset? VerifiedAt = null,
+    string? VerifyError = null
+)
 {
-    public static readonly OperationRecord None = new(Drained: []);
+    public static readonly OperationRecord None = new(Drained: [], Scheduled: []);
 
     public bool IsDrained(NodeName member) => Drained.Contains(member.Value);
 
@@ -30,4 +38,5 @@ public sealed record OperationRecord(string[] Drained, ClusterOperation? Last = 
     RespectRequiredConstructorParameters = true
 )]
 [JsonSerializable(typeof(OperationRecord))]
+[JsonSerializable(typeof(BackupInfo[]))]
 public sealed partial class OperationJson : JsonSerializerContext;

@@ -8,7 +8,7 @@ public sealed record OperationStep(StepAction Action, string Member)
 {
     /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
     [JsonIgnore]
-    public bool IsCheck => Action is StepAction.CheckRestart;
+    public bool IsCheck => Action is StepAction.CheckRestart or StepAction.CheckRepository;
 
     public override string ToString() =>
         Action switch
@@ -18,6 +18,10 @@ public sealed record OperationStep(StepAction Action, string Member)
             StepAction.RestartLeader => $"restart the leader {Member}",
             StepAction.Switchover => $"switch over from {Member}, which restarts as a replica",
             StepAction.LeaveService => $"take {Member} out of elections, synchronous replication and the read port",
+            StepAction.CheckRepository => $"check the backup repository from {Member}",
+            StepAction.Backup => $"back up {Member}",
+            StepAction.ArchiveWal => $"archive the current WAL of {Member}",
+            StepAction.Verify => $"restore into a scratch directory on {Member}, recover, and run the check query",
             _ => $"wait for {Member} to catch up",
         };
 }
@@ -31,6 +35,10 @@ public enum StepAction
     Switchover,
     LeaveService,
     CatchUp,
+    CheckRepository,
+    Backup,
+    ArchiveWal,
+    Verify,
 }
 
 public sealed record FinishedStep(OperationStep Step, StepOutcome Outcome);

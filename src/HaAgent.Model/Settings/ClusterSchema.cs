@@ -21,6 +21,7 @@ public static class ClusterSchema
         ScriptSchema.LocalSection,
         TagSchema.Section,
         SilenceSchema.Section,
+        BackupScheduleSchema.Section,
     ];
 
     /// <summary>The schema of the document in the DCS, and of <c>bootstrap.dcs</c>.</summary>

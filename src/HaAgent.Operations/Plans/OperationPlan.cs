@@ -21,6 +21,7 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
             OperationKind.Rollout => new RolloutPlan(cluster, operation),
             OperationKind.Drain => new DrainPlan(cluster, operation),
             OperationKind.Undrain => new UndrainPlan(cluster, operation),
+            OperationKind.Backup or OperationKind.Verify => new BackupPlan(cluster, operation),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

@@ -135,7 +135,7 @@ internal static partial class StorageChecks
         };
         if (kind is null)
         {
-            var fact = $"WAL archiving is on, and {progress}; base backups are not checked";
+            var fact = $"WAL archiving is on, and {progress}";
             return member.IsLeader ? FindingCatalog.ArchiveFailing.Ok(fact) : null;
         }
 

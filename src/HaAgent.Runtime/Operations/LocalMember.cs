@@ -74,6 +74,32 @@ public sealed class LocalMember(
         }
     }
 
+    /// <summary>Returns null if the server is not, or has not remained, the primary. The step is then repeated.</summary>
+    public async Task<StepOutcome?> RunAsPrimaryAsync(Func<Task> work, CancellationToken cancellationToken)
+    {
+        await WaitAsync(
+            "the primary does not respond",
+            status => !IsLeader || status.Postgres.InRecovery == false,
+            cancellationToken
+        );
+        if (!IsLeader || await ProbeAsync(cancellationToken) is not { InRecovery: false } before)
+        {
+            return null;
+        }
+
+        try
+        {
+            await work();
+            return new(Lsn: (await ProbeAsync(cancellationToken) ?? before).Position.Value);
+        }
+        catch (StepFailedException e)
+        {
+            return (await ProbeAsync(cancellationToken))?.PostmasterStartTime == before.PostmasterStartTime
+                ? e.Outcome
+                : null;
+        }
+    }
+
     internal async Task<SqlReading.Answered?> ProbeAsync(CancellationToken cancellationToken) =>
         (await server.ProbeAsync(Now + QueryTimeout, cancellationToken)).Sql as SqlReading.Answered;
 
@@ -107,15 +133,20 @@ public sealed class LocalMember(
     }
 
     /// <summary>Repeats a rejected request, because a standby or a slot may not be ready right after a restart.</summary>
-    internal async Task RequestAsync(OperatorRequest request, CancellationToken cancellationToken)
+    /// <returns>False if the leader has changed before the request was admitted.</returns>
+    internal async Task<bool> RequestAsync(
+        OperatorRequest request,
+        NodeName leader,
+        CancellationToken cancellationToken
+    )
     {
         var deadline = Now + Timeout;
-        while (true)
+        while (Leader == leader)
         {
             var result = await SendAsync(request, cancellationToken);
             if (result is RequestStatus.Finished { Outcome: RequestOutcome.Done })
             {
-                return;
+                return true;
             }
 
             var (until, text) = result switch
@@ -127,6 +158,8 @@ public sealed class LocalMember(
             await PauseAsync(until, text, cancellationToken);
             await Task.Delay(RetryInterval, clock, cancellationToken);
         }
+
+        return false;
     }
 
     private async Task<RequestStatus?> SendAsync(OperatorRequest request, CancellationToken cancellationToken)

@@ -29,8 +29,9 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
             case StepAction.Switchover when member.IsLeader && operation.Request.Kind == OperationKind.Rollout:
                 return await ApplyChangesAsync(operation, cancellationToken);
             case StepAction.Switchover when member.IsLeader:
-                await member.RequestAsync(CreateRequest(operation), cancellationToken);
-                return new();
+                return await member.RequestAsync(CreateRequest(operation), member.Leader, cancellationToken)
+                    ? new()
+                    : null;
             case StepAction.LeaveService when !member.IsLeader:
                 await member.WaitAsync(
                     "the leader keeps this member as a synchronous standby",
@@ -81,22 +82,23 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
         }
 
         await restarts.SaveFallbackAsync(cancellationToken);
-        await (
-            wasLeader ? Task.CompletedTask : member.DrainReadsAsync(operation.Request.DrainSeconds, cancellationToken)
-        );
-        if (member.Leader != leader)
+        if (!wasLeader)
+        {
+            await member.DrainReadsAsync(operation.Request.DrainSeconds, cancellationToken);
+        }
+
+        if (!await member.RequestAsync(CreateRequest(operation), leader, cancellationToken))
         {
             return null;
         }
 
-        await member.RequestAsync(CreateRequest(operation), cancellationToken);
         await member.CatchUpAsync(operation, cancellationToken);
         var after = await InspectAsync(cancellationToken);
         if (restarts.FallbackCause is { } error)
         {
+            var cause = FailureCause.Find(error) is { } known ? $" ({known})" : "";
             throw new StepFailedException(
-                $"PostgreSQL did not start with the new {before.Pending} ({FailureCause.Classify(error)}), "
-                    + "and runs with its previous settings",
+                $"PostgreSQL did not start with the new {before.Pending}{cause}, and runs with its previous settings",
                 FailureCause.Quote(error)
             );
         }

@@ -83,7 +83,11 @@ internal sealed class CheckRunner(
         IEnumerable<object?> parts =
         [
             (_reloadCount, node.Role, node.State, node.LastReplicationState, node.PendingRestart.Length),
-            (node.Cluster?.LeaderName, cluster?.ConfigVersion),
+            (
+                node.Cluster?.LeaderName,
+                cluster?.ConfigVersion,
+                cluster?.Operations.Last is { IsRunning: false } ended ? ended.StartedAt : default
+            ),
             .. (cluster?.Members ?? []).Select(member => $"{member.Name} {member.Role} {member.State}"),
             .. faults.Select(finding => finding.Id),
         ];

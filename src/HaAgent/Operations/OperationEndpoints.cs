@@ -22,6 +22,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         var requests = routes.MapGroup("").WithMetadata(new EndpointInput("""{"kind":"rollout"}"""));
         requests.MapPost("/operation", StartAsync).DescribeJson("Start an operation", 409, 412);
         requests.MapPost("/check-operation", CheckAsync).DescribeJson("Run this member's check for an operation");
+        routes.MapPost("/list-backups", ListBackupsAsync).DescribeJson("The backups in the repository", 502);
         routes.MapDelete("/operation", AbortAsync).DescribeJson("Abort the operation", 404, 409);
     }
 
@@ -59,6 +60,23 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             200,
             JsonSerializer.SerializeToUtf8Bytes(outcome ?? new(), OperationJson.Default.StepOutcome)
         );
+    }
+
+    private async Task<HttpReply> ListBackupsAsync(HttpRequest request)
+    {
+        await AuthorizeAndReadAsync(request);
+        try
+        {
+            var backups = await service.Backups.ListAsync(request.GetStoppingToken());
+            return HttpReply.Json(
+                200,
+                JsonSerializer.SerializeToUtf8Bytes(backups, OperationJson.Default.BackupInfoArray)
+            );
+        }
+        catch (StepFailedException e)
+        {
+            return HttpReply.Text(502, $"{e.Message}\n{e.Outcome.Detail}".TrimEnd());
+        }
     }
 
     private async Task<ClusterState> AuthorizeAndReadAsync(HttpRequest request)

@@ -1,16 +1,31 @@
+using HaAgent.Checks;
 using HaAgent.Features;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Operations;
 using HaAgent.Rest.Endpoints;
+using HaAgent.Rest.Metrics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Operations;
 
 /// <summary>Rollouts and other operations of the whole cluster; see docs/operate/runbooks.md.</summary>
 internal sealed class OperationFeature : IAgentFeature
 {
+    public IEnumerable<SettingSection> Sections => [BackupSchema.Section];
+
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {
         services.AddSingleton<OperationService>();
         services.AddHostedService(provider => provider.GetRequiredService<OperationService>());
         services.AddSingleton<IRestEndpoints, OperationEndpoints>();
+        services.AddSingleton<IHostedService>(provider => new FeatureService(agent, options =>
+            provider.GetRequiredService<OperationService>().Options = options
+        ));
+
+        var backups = new BackupCheck(agent);
+        services.AddSingleton(new NodeCheck("the backups", Question.Restore, CheckSchedule.Rare, backups.RunAsync));
+        services.AddSingleton<FeatureMetrics>(backups.WriteMetrics);
     }
 }

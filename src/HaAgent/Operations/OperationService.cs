@@ -1,7 +1,11 @@
 using HaAgent.Diagnostics.Events;
 using HaAgent.Features;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
 using HaAgent.Model.Operations;
+using HaAgent.Operations.Plans;
+using HaAgent.Postgres.Operations;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
@@ -13,16 +17,20 @@ namespace HaAgent.Operations;
 /// <summary>Runs this member's part of the operations on the thread pool, and records their events.</summary>
 internal sealed partial class OperationService : BackgroundService
 {
+    private static readonly TimeSpan ScheduleInterval = TimeSpan.FromSeconds(15);
+
     private readonly FeatureContext _agent;
     private readonly MemberSteps _steps;
+    private readonly LocalMember _member;
+    private readonly BackupSchedule _schedule = new();
     private readonly ILogger _logger;
     private volatile TaskCompletionSource _wake = new();
 
     public OperationService(FeatureContext agent, RequestQueue requests)
     {
-        var member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
-        _agent = agent;
-        _steps = new MemberSteps(member, agent.Postgres.Restarts);
+        _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
+        (_agent, Options) = (agent, agent.Options);
+        _steps = new MemberSteps(_member, agent.Postgres.Restarts);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
         Runner = new OperationRunner(agent.Identity.Name, agent.Dcs, ExecuteStepAsync, agent.Clock);
         Runner.Written += Report;
@@ -31,18 +39,27 @@ internal sealed partial class OperationService : BackgroundService
 
     public OperationRunner Runner { get; }
 
-    private Task<StepOutcome?> ExecuteStepAsync(ClusterOperation operation, CancellationToken cancellationToken) =>
-        _steps.ExecuteAsync(operation, cancellationToken);
+    /// <summary>The local configuration as of the last reload.</summary>
+    public AgentOptions Options { get; set; }
+
+    public BackupTool Backups => _agent.Postgres.GetBackupTool(Options.Local.Root);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        await Backups.RestoreTest.CleanUpAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (!stoppingToken.IsCancellationRequested)
         {
             try
             {
                 _wake = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                await _wake.Task.WaitAsync(stoppingToken);
-                await Runner.RunAsync(stoppingToken);
+                await _wake
+                    .Task.WaitAsync(ScheduleInterval, _agent.Clock, stoppingToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (_agent.Status.Latest is { Cluster: { } cluster, IsDcsRolledBack: false })
+                {
+                    await StartScheduledAsync(cluster, stoppingToken);
+                    await Runner.RunAsync(stoppingToken);
+                }
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
             {
@@ -52,6 +69,50 @@ internal sealed partial class OperationService : BackgroundService
             {
                 LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
             }
+        }
+    }
+
+    private async Task StartScheduledAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        var due = _schedule.FindDue(cluster, _agent.Settings.Dynamic, _agent.Clock.GetUtcNow());
+        if (
+            due is not null
+            && _member.IsLeader
+            && OperationPlan.For(cluster, due).FindRefusal(_agent.Settings.Current) is null
+        )
+        {
+            await Runner.WriteAsync(cluster, due, cancellationToken);
+        }
+    }
+
+    private async Task<StepOutcome?> ExecuteStepAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    {
+        var restorePoint = $"haagent_verify_{operation.StartedAt.ToUnixTimeMilliseconds()}";
+        switch (operation.Current?.Action)
+        {
+            case StepAction.CheckRepository when operation.Request.Kind == OperationKind.Verify:
+                await Backups.RestoreTest.CheckAsync(cancellationToken);
+                return new();
+            case StepAction.CheckRepository:
+                await Backups.ListAsync(cancellationToken);
+                return new();
+            case StepAction.Backup:
+                return await _member.RunAsPrimaryAsync(
+                    () => Backups.CreateAsync(operation.Request.Type, cancellationToken),
+                    cancellationToken
+                );
+            case StepAction.ArchiveWal:
+                return await _member.RunAsPrimaryAsync(
+                    () => Backups.RestoreTest.ArchiveWalAsync(restorePoint, cancellationToken),
+                    cancellationToken
+                );
+            case StepAction.Verify:
+                // The test compares the tablespaces in the backup with those of this member.
+                await _member.CatchUpAsync(operation, cancellationToken);
+                await Backups.RestoreTest.RunAsync(restorePoint, cancellationToken);
+                return new();
+            default:
+                return await _steps.ExecuteAsync(operation, cancellationToken);
         }
     }
 

@@ -69,6 +69,7 @@ public class DependencyTests
     {
         var unexpected = AssemblyReferences(Assembly.Load(project).Location)
             .Where(name => !Allowed.ContainsKey(name) && !IsPureBaseLibrary(name))
+            .Where(name => name != "Cronos")
             .Where(name => !mayLog || name != "Microsoft.Extensions.Logging.Abstractions");
         Assert.Empty(unexpected);
     }

@@ -1,0 +1,48 @@
+using System.Text.Json.Nodes;
+using Cronos;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Operations;
+
+/// <summary>Finds the backups and restore tests that are due. A run that was missed is made up once.</summary>
+/// <remarks>The start of a run and its mark are one write, so no two members start it. Not thread-safe.</remarks>
+public sealed class BackupSchedule
+{
+    private static readonly (Setting<CronExpression?> Setting, OperationRequest Request)[] Entries =
+    [
+        (BackupScheduleSchema.Full, new(OperationKind.Backup, Type: BackupType.Full)),
+        (BackupScheduleSchema.Diff, new(OperationKind.Backup, Type: BackupType.Diff)),
+        (BackupScheduleSchema.Incr, new(OperationKind.Backup, Type: BackupType.Incr)),
+        (BackupScheduleSchema.Verify, new(OperationKind.Verify)),
+    ];
+
+    /// <summary>When this agent first saw each entry. That stands in for the last run of a new entry.</summary>
+    private List<ScheduledRun> _seen = [];
+
+    /// <summary>Returns the operation that has been due the longest, or null.</summary>
+    public ClusterOperation? FindDue(ClusterState cluster, JsonObject dynamicConfig, DateTimeOffset now)
+    {
+        var entries = (
+            from entry in Entries
+            let cron = entry.Setting.ReadOrDefault(dynamicConfig)
+            where cron is not null
+            let run = new ScheduledRun(entry.Setting.Key, cron.ToString(), now)
+            let last = cluster
+                .Operations.Scheduled.Concat(_seen)
+                .FirstOrDefault(other => other with { At = now } == run, run)
+            select (entry.Request, Last: last, DueAt: cron.GetNextOccurrence(last.At, TimeZoneInfo.Utc))
+        ).ToList();
+        _seen = entries.ConvertAll(entry => entry.Last);
+        var due =
+            from entry in entries
+            where entry.DueAt <= now
+            orderby entry.DueAt
+            select OperationTransitions.Start(cluster, entry.Request, now) with
+            {
+                Schedule = entry.Last with { At = now },
+            };
+        return due.FirstOrDefault();
+    }
+}

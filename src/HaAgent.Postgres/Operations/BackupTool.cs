@@ -1,0 +1,164 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Operations;
+
+/// <summary>Runs pgBackRest, or the commands that replace it. A failure is a <see cref="StepFailedException"/>.</summary>
+public sealed partial class BackupTool
+{
+    /// <summary>Marks the processes that the next agent must kill before it repeats the step.</summary>
+    internal const string MarkerVariable = "HAAGENT_BACKS_UP";
+
+    /// <summary>In effect, no limit. The operator can abort the operation.</summary>
+    internal static readonly TimeSpan LongTimeout = TimeSpan.FromDays(20);
+
+    private const int WrongHostExitCode = 72;
+    private const int UnreadableRepositoryStatus = 99;
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly ServerContext _context;
+    private readonly JsonObject _settings;
+
+    internal BackupTool(ServerContext context, JsonObject settings) => (_context, _settings) = (context, settings);
+
+    public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
+
+    public RestoreTest RestoreTest => new(_context, this, _settings);
+
+    private string[] PgBackRest =>
+        FindPgBackRest()
+        ?? throw new StepFailedException(
+            "archive_command does not call pgBackRest, and haagent.backup has no command instead"
+        );
+
+    /// <summary>Returns the backups of this cluster, the oldest first.</summary>
+    public async Task<BackupInfo[]> ListAsync(CancellationToken cancellationToken)
+    {
+        var custom = BackupSchema.List.Read(_settings);
+        var output = await RunAsync(
+            custom ?? [.. PgBackRest, "--output=json", "--log-level-console=off", "info"],
+            ListTimeout,
+            cancellationToken
+        );
+        var backups = custom is null
+            ? ParseInfo(output)
+            : JsonInput.Deserialize(output, OperationJson.Default.BackupInfoArray);
+        return backups?.OrderBy(backup => backup.FinishedAt).ToArray()
+            ?? throw new StepFailedException(
+                "the backup repository cannot be listed",
+                PrintableText.Excerpt(output, 1000)
+            );
+    }
+
+    public async Task CreateAsync(BackupType type, CancellationToken cancellationToken)
+    {
+        var name = type.ToString().ToLowerInvariant();
+        var custom = BackupSchema.Create.Read(_settings);
+        if (custom is null && await ListAsync(cancellationToken) is [])
+        {
+            await RunAsync([.. PgBackRest, "stanza-create"], LongTimeout, cancellationToken);
+        }
+
+        await RunAsync(
+            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", "backup"],
+            LongTimeout,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Restores the latest backup. Links and tablespaces are redirected away from the server's own.</summary>
+    internal Task RestoreAsync(string directory, string tablespaces, CancellationToken cancellationToken) =>
+        RunAsync(
+            Expand(BackupSchema.Restore.Read(_settings), "%p", directory)
+                ??
+                [
+                    .. PgBackRest,
+                    $"--pg1-path={directory}",
+                    $"--tablespace-map-all={tablespaces}",
+                    "--reset-tablespace-map",
+                    "--reset-link-map",
+                    "--no-link-all",
+                    $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
+                    "restore",
+                ],
+            LongTimeout,
+            cancellationToken
+        );
+
+    private static string[]? Expand(string[]? command, string placeholder, string value) =>
+        command?.Select(argument => argument.Replace(placeholder, value, StringComparison.Ordinal)).ToArray();
+
+    /// <summary>Omits the backups from before a major upgrade, and those of another cluster.</summary>
+    private IEnumerable<BackupInfo>? ParseInfo(string json)
+    {
+        if (
+            JsonInput.Parse(json).GetItems().ToList() is not [var stanza]
+            || stanza.GetInteger("status", "code") == UnreadableRepositoryStatus
+        )
+        {
+            return null;
+        }
+
+        var systemId = (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        return from database in stanza.GetItems("db")
+            where systemId is null || $"{database.GetField("system-id")}" == systemId
+            from backup in stanza.GetItems("backup")
+            where backup.GetInteger("database", "id") == database.GetInteger("id")
+            where backup.GetInteger("database", "repo-key") == database.GetInteger("repo-key")
+            select new BackupInfo(
+                backup.GetText("label") ?? "",
+                DateTimeOffset.FromUnixTimeSeconds(backup.GetInteger("timestamp", "stop") ?? 0),
+                backup.GetText("type") ?? "",
+                backup.GetInteger("info", "size") ?? 0
+            );
+    }
+
+    private string[]? FindPgBackRest()
+    {
+        if (BackupSchema.PgBackRest.Read(_settings) is { } configured)
+        {
+            return configured;
+        }
+
+        var command = _context.Configuration.GetParameters(isPrimary: true).GetValueOrDefault("archive_command")
+            ?? _context.ReadConfFiles().FindEffective("archive_command")?.Value;
+        return ArchivePush().Match(command ?? "") is { Success: true } match
+            ? [.. match.Groups["kept"].Captures.SelectMany(part => ShellArguments.Split(part.Value))]
+            : null;
+    }
+
+    private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var command = new Command(arguments[0], arguments[1..])
+        {
+            Environment = new Dictionary<string, string> { [MarkerVariable] = _context.DataDirectory },
+        };
+        var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
+        var cause = result.ExitCode switch
+        {
+            WrongHostExitCode => "backups must start on the repository host; set haagent.backup.create_command",
+            _ when result.HasTimedOut => "it has timed out",
+            null => "it cannot be executed",
+            var code => $"exit code {code}",
+        };
+        return result.Succeeded
+            ? result.Output
+            : throw new StepFailedException(
+                $"{command.Name} has failed ({cause})",
+                CredentialMask.MaskCredentials(result.ErrorSummary)
+            );
+    }
+
+    /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>
+    [GeneratedRegex(
+        @"\A\s*(?<kept>(/\S*/)?pgbackrest)(\s+((?<kept>--(stanza|config|repo)[\w-]*(=|\s+)\S+)|\S+))+\s*\z",
+        RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex ArchivePush();
+}

@@ -1,0 +1,113 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Doctor;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Operations;
+
+public class BackupTests : DoctorTestBase
+{
+    private const string Verify = "backup verify --force";
+
+    private string Repository => Path.Join(Cluster.RootDirectory, "repository");
+
+    [Fact]
+    public async Task TestsARestore_AcrossALeaderChange_AndFindsAGap()
+    {
+        var leader = await StartWithRepositoryAsync(nodes: 2);
+        await WaitForProblemsAsync("backup_missing .*no base backup");
+        await RunAsync(Verify, exitCode: 1, "there is no backup");
+        await RunAsync("backup create --force");
+        await RunAsync(Verify, exitCode: 1, "relation \"t\" does not exist");
+        await WaitForCauseAsync("restore_test_failed");
+
+        leader = await Cluster.SwitchOverAsync(LongTimeout);
+        await leader.QueryAsync("CREATE TABLE t AS SELECT true");
+        await RunAsync(Verify);
+        Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("restore"));
+        Assert.NotEmpty(await GetMetricAsync(leader, "haagent_backup_timestamp_seconds"));
+        Assert.Equal(["00000002.history"], FindInArchive("*.history").Select(Path.GetFileName));
+
+        File.Delete(FindInArchive("000000020*").Order().Last());
+        await RunAsync(Verify, exitCode: 1, "the WAL archive has a gap");
+        Assert.Empty(Cluster.Nodes.SelectMany(node => Directory.GetDirectories(node.RootDirectory, "haagent-verify*")));
+    }
+
+    [Fact]
+    public async Task FollowsTheSchedule_AndKeepsOutOfLiveTablespaces()
+    {
+        var node = await StartWithRepositoryAsync(nodes: 1);
+        await RunAsync("edit-config --force -s haagent.backup_schedule.incr=daily", exitCode: 1, "cron expression");
+        await RunAsync("edit-config --force -s 'haagent.backup_schedule.incr=0-59 * * * *'");
+        await Eventually.HoldsAsync("the backup has begun", LongTimeout * 2, () =>
+            CountLogLines(node, "back up a") > 0
+        );
+        await node.KillAgentAsync();
+        await RunAsync("edit-config --force -s haagent.backup_schedule=null");
+        node.Start();
+        await RunAsync("operation status --wait");
+
+        var location = Path.Join(Cluster.RootDirectory, "space");
+        ServiceUser.CreateDirectory(
+            location,
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        );
+        await node.QueryAsync($"CREATE TABLESPACE space LOCATION '{location}'");
+        await node.QueryAsync("CREATE TABLE t TABLESPACE space AS SELECT true");
+        await RunAsync(Verify, exitCode: 1, "a tablespace is newer than the last backup");
+        await RunAsync("backup create --type diff --force");
+        await RunAsync("backup list", expected: "| diff |");
+        await RunAsync(Verify);
+    }
+
+    private string[] FindInArchive(string pattern) =>
+        Directory.GetFiles(Path.Join(Repository, "archive"), pattern, SearchOption.AllDirectories);
+
+    private Task RunAsync(string command, int exitCode = 0, string expected = "") =>
+        Cluster.Ctl.ExpectAsync(command, exitCode, expected);
+
+    private async Task<TestNode> StartWithRepositoryAsync(int nodes)
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = nodes,
+                UseWitness = false,
+                TtlSeconds = 60,
+            }
+        );
+        foreach (var node in Cluster.Nodes)
+        {
+            var file = Path.Join(node.RootDirectory, "pgbackrest.conf");
+            await File.WriteAllTextAsync(
+                file,
+                $"""
+                [global]
+                repo1-path={Repository}
+                repo1-bundle=y
+                lock-path={node.RootDirectory}/lock
+                log-level-file=off
+                compress-type=lz4
+                start-fast=y
+                [demo]
+                pg1-path={node.DataDirectory}
+                pg1-port={node.Configuration.PostgresPort}
+                pg1-socket-path={node.Configuration.RunDirectory}
+                pg1-user={AgentConfiguration.Superuser}
+                """
+            );
+            var settings = Json("""{"haagent": {"backup": {"check_query": "TABLE t"}}, "postgresql": {}}""");
+            settings["postgresql"]!["parameters"] = new JsonObject
+            {
+                ["archive_mode"] = true,
+                ["archive_command"] = $"{InstalledPrograms.PgBackRest} --config {file} --stanza=demo archive-push %p",
+            };
+            node.WriteConfiguration(node.Configuration with { LocalOverrides = settings });
+        }
+
+        await Cluster.StartAgentsAsync();
+        await Cluster.WaitForReplicasAsync(nodes - 1, LongTimeout);
+        return await Cluster.WaitForLeaderAsync(LongTimeout);
+    }
+}
