@@ -28,6 +28,8 @@ public sealed record ClusterOperation(
     [JsonIgnore]
     public bool IsRunning => State == OperationState.Running;
 
+    public bool HasFinished(StepAction action) => Finished.Any(finished => finished.Step.Action == action);
+
     /// <summary>Returns the outcome of the member's latest step, or null if it has had none.</summary>
     public StepOutcome? GetOutcome(string member) =>
         Array.FindLast(Finished, finished => finished.Step.Member == member)?.Outcome;

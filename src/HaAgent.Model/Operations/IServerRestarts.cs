@@ -9,9 +9,6 @@ public interface IServerRestarts
     /// <summary>Returns a newly installed version, and the parameters that were changed outside of the agent.</summary>
     Task<string[]> FindExternalChangesAsync(CancellationToken cancellationToken);
 
-    /// <summary>Fails if the configuration files are known to prevent a start.</summary>
-    Task CheckFilesAsync();
-
     /// <summary>Saves the values in use of the changed parameters. A start that fails is repeated with them.</summary>
     Task SaveFallbackAsync(CancellationToken cancellationToken);
 }

@@ -35,7 +35,7 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
             yield return $"{only.Name} is the only possible synchronous standby, so {effect} while it restarts";
         }
 
-        if (GetSteps().FirstOrDefault()?.Member == Leader)
+        if (GetSteps().FirstOrDefault()?.Member == Leader && !Replicas.Any())
         {
             yield return "no replica can try the changes before the leader";
         }
@@ -66,6 +66,12 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
         var steps = replicas.FindAll(step => GetPending(step.Member).CanApply(leader));
         if (leader.CanApply(leader: null))
         {
+            // A replica cannot apply a lowered limit yet, but its restart shows that the other settings work.
+            if (steps.Count == 0 && !Operation.HasFinished(StepAction.RestartReplica))
+            {
+                steps.AddRange(replicas.Where(step => GetPending(step.Member).CanApply(leader: null)).Take(1));
+            }
+
             // A promoted replica would keep the higher limit.
             var switchesOver = !lowersLimit && !Operation.Request.KeepLeader && Replicas.Any(CanLead);
             steps.Add(new(switchesOver ? StepAction.Switchover : StepAction.RestartLeader, Leader));

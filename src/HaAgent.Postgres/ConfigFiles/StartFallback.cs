@@ -18,11 +18,15 @@ internal sealed class StartFallback(PostgresOptions options)
     public string[] ReadArguments() =>
         [.. ConfReader.Parse(_file.Location, _file.Read() ?? "").Select(entry => $"--{entry.Name}={entry.Value}")];
 
-    /// <inheritdoc cref="Cause"/>
-    public void RecordStart(string? cause)
+    /// <param name="cause">The new value of <see cref="Cause"/>.</param>
+    public void RecordStart(string? cause, Action<string> warn)
     {
         Cause = cause;
-        if (cause is null && _file.Exists)
+        if (cause is not null)
+        {
+            warn($"PostgreSQL runs with its previous settings, because it did not start with the new ones: {cause}");
+        }
+        else if (_file.Exists)
         {
             _file.Remove();
         }

@@ -100,16 +100,12 @@ internal sealed class PostmasterStarter(
             result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
 
-        if (result.Outcome == StartOutcome.Failed && context.Fallback.ReadArguments() is [_, ..] previous)
-        {
-            context.Warn($"PostgreSQL did not start, so its previous settings are tried: {result.Detail}");
-            filePlan = filePlan with { FallbackArguments = previous };
-            result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
-        }
-
         if (result.Outcome == StartOutcome.Running)
         {
-            context.Fallback.RecordStart(filePlan.FallbackArguments.Length > 0 ? firstResult.Detail : null);
+            context.Fallback.RecordStart(
+                filePlan.FallbackArguments.Length > 0 ? firstResult.Detail : null,
+                context.Warn
+            );
             if (filePlan.KeepsHba)
             {
                 PgLog.StartedWithLastHba(context.Log, firstResult.Detail);
@@ -189,7 +185,17 @@ internal sealed class PostmasterStarter(
         // control file then contains those limits, so a new plan raises the standby's values. Retry only if that
         // changed the command line.
         var next = failedPlan.IsPrimary ? failedPlan : await buildPlan() with { KeepsHba = failedPlan.KeepsHba };
-        return next.Parameters.BuildCommandLine().SequenceEqual(failedPlan.Parameters.BuildCommandLine()) ? null : next;
+        if (!next.Parameters.BuildCommandLine().SequenceEqual(failedPlan.Parameters.BuildCommandLine()))
+        {
+            return next;
+        }
+
+        return failedPlan.FallbackArguments is [] && context.Fallback.ReadArguments() is [_, ..] previous
+            ? failedPlan with
+            {
+                FallbackArguments = previous,
+            }
+            : null;
     }
 
     private async Task<StartResult> LaunchAsync(

@@ -9,7 +9,8 @@ using HaAgent.Postgres.Runtime;
 
 namespace HaAgent.Postgres.Operations;
 
-/// <summary>Runs pgBackRest, or the commands that replace it. A failure is a <see cref="StepFailedException"/>.</summary>
+/// <summary>Runs pgBackRest, or the commands that replace it.</summary>
+/// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
 public sealed partial class BackupTool
 {
     /// <summary>Marks the processes that the next agent must kill before it repeats the step.</summary>
@@ -90,6 +91,15 @@ public sealed partial class BackupTool
             LongTimeout,
             cancellationToken
         );
+
+    /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
+    internal string? GetWalCommand(string directory)
+    {
+        string[] options = ["--no-archive-async", $"--pg1-path={directory}", "archive-get"];
+        return BackupSchema.Restore.Read(_settings) is null
+            ? string.Join(' ', PgBackRest.Concat(options).Select(ShellArguments.Quote)) + " %f %p"
+            : null;
+    }
 
     private static string[]? Expand(string[]? command, string placeholder, string value) =>
         command?.Select(argument => argument.Replace(placeholder, value, StringComparison.Ordinal)).ToArray();

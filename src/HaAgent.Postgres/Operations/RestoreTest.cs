@@ -150,11 +150,12 @@ public sealed class RestoreTest
         await using var session = await _context.ConnectAsync(Timeout, cancellationToken);
         var values = (await session.QueryAsync(NeededSettings)).ToDictionary(row => $"{row[0]}", row => $"{row[1]}");
         var autoConf = PostgresConfFile.GetAutoConfPath(Data);
-        values["restore_command"] = ConfReader.Read(autoConf).FindEffective("restore_command")?.Value
+        values["restore_command"] = _tool.GetWalCommand(Data)
+            ?? ConfReader.Read(autoConf).FindEffective("restore_command")?.Value
             ?? _context.Configuration.RecoveryConf.GetValueOrDefault("restore_command", values["restore_command"]);
         values["recovery_target_name"] = restorePoint;
         values["recovery_target_action"] = "promote";
-        values["recovery_target_timeline"] = $"{(_context.Readings.Latest.Sql as SqlReading.Answered)?.Timeline.Value}";
+        values["recovery_target_timeline"] = ChooseTimeline();
         (values["listen_addresses"], values["port"], values["unix_socket_directories"]) = (
             "",
             $"{Port}",
@@ -177,6 +178,19 @@ public sealed class RestoreTest
             File.Delete(Path.Join(Data, name));
             File.WriteAllText(Path.Join(Data, name), content);
         }
+    }
+
+    /// <summary>A number needs the history file, which is missing if the timeline is older than the archive.</summary>
+    private string ChooseTimeline()
+    {
+        var label = Path.Join(Data, "backup_label");
+        var live = (_context.Readings.Latest.Sql as SqlReading.Answered)?.Timeline.Value;
+        return live switch
+        {
+            null or 0 => "latest",
+            _ when File.Exists(label) && File.ReadLines(label).Contains($"START TIMELINE: {live}") => "current",
+            _ => $"{live}",
+        };
     }
 
     private async Task RecoverAsync(CancellationToken cancellationToken)

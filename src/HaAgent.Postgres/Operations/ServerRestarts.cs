@@ -1,7 +1,5 @@
-using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings.Dynamic;
-using HaAgent.Model.Values;
 using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
@@ -33,21 +31,6 @@ internal sealed class ServerRestarts(ServerContext context) : IServerRestarts
         var rows = await QueryPendingAsync(session, SettingChecks.PendingRestart.Sql);
         string[] version = installed.VersionText == $"{running[0]}" ? [] : [$"PostgreSQL {installed.Version}"];
         return [.. version, .. rows.Select(row => $"{row[0]}")];
-    }
-
-    public async Task CheckFilesAsync()
-    {
-        var member = new CheckedMember(
-            new(context.Options.Scope, NodeName.None),
-            context.Configuration,
-            IsLeader: true
-        );
-        var findings = await new ServerChecker(context).CheckFilesAsync(member);
-        FindingKind[] fatal = [FindingCatalog.LibraryMissing, FindingCatalog.ConfigFileError];
-        if (findings.FirstOrDefault(finding => fatal.Contains(finding.Kind)) is { } problem)
-        {
-            throw new StepFailedException($"{problem.Cause}. {problem.Advice?.TrimEnd('.')}", problem.Detail);
-        }
     }
 
     public async Task SaveFallbackAsync(CancellationToken cancellationToken)

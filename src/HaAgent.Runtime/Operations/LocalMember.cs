@@ -1,5 +1,6 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -23,6 +24,7 @@ public sealed class LocalMember(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DelayedReplicaWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public NodeStatus Status => statuses.Latest ?? throw new StepFailedException("the agent is starting");
@@ -30,6 +32,9 @@ public sealed class LocalMember(
     public NodeName Leader => Status.LastCluster?.LeaderName ?? NodeName.None;
 
     public bool IsLeader => Leader == Status.Name;
+
+    /// <summary>Whether the configured tags are those of a replica that may lag on purpose.</summary>
+    internal bool MayBeDelayed => settings.Current.Tags is { NoFailover: true } or { NoStream: true };
 
     private Instant Now => Instant.Now(clock);
 
@@ -47,6 +52,7 @@ public sealed class LocalMember(
     /// <summary>Waits until the server has replayed the WAL that the leader had at the time of the call.</summary>
     public async Task CatchUpAsync(ClusterOperation operation, CancellationToken cancellationToken)
     {
+        var startedAt = Now;
         var (leader, target, replayed, deadline) = (NodeName.None, Lsn.Unknown, Lsn.Unknown, Now + Timeout);
         while (!IsLeader)
         {
@@ -59,8 +65,7 @@ public sealed class LocalMember(
             var sql = await ProbeAsync(cancellationToken);
             var isCurrent = sql is { IsStreaming: true } && target.IsKnown && sql.Replayed >= target;
 
-            // Such a replica may be delayed on purpose.
-            if (isCurrent || (sql is not null && settings.Current.Tags is { NoFailover: true } or { NoStream: true }))
+            if (isCurrent || (sql is not null && MayBeDelayed && Now > startedAt + DelayedReplicaWait))
             {
                 return;
             }
@@ -74,7 +79,7 @@ public sealed class LocalMember(
         }
     }
 
-    /// <summary>Returns null if the server is not, or has not remained, the primary. The step is then repeated.</summary>
+    /// <summary>Returns null if the server is not, or has not remained, the primary.</summary>
     public async Task<StepOutcome?> RunAsPrimaryAsync(Func<Task> work, CancellationToken cancellationToken)
     {
         await WaitAsync(
@@ -132,7 +137,7 @@ public sealed class LocalMember(
         await Task.Delay(TimeSpan.FromSeconds(seconds), clock, cancellationToken);
     }
 
-    /// <summary>Repeats a rejected request, because a standby or a slot may not be ready right after a restart.</summary>
+    /// <summary>Repeats a rejected request, because a standby or a slot may not be ready yet.</summary>
     /// <returns>False if the leader has changed before the request was admitted.</returns>
     internal async Task<bool> RequestAsync(
         OperatorRequest request,
@@ -185,13 +190,8 @@ public sealed class LocalMember(
 
         if (Now >= deadline)
         {
-            var cause = Status.Reported.FirstOrDefault(finding =>
-                finding.IsFault && finding.Member == Status.Name.Value
-            );
-            throw new StepFailedException(
-                cause is null ? failure : $"{failure} ({cause.Cause})",
-                Status.Findings.FirstOrDefault()?.Detail
-            );
+            var start = Status.Findings.FirstOrDefault(finding => finding.Kind == FindingCatalog.StartFailed);
+            throw new StepFailedException(start?.Cause ?? $"{failure}; see haagentctl doctor", start?.Detail);
         }
     }
 }

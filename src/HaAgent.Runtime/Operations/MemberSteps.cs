@@ -21,9 +21,7 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
         switch (operation.Current?.Action)
         {
             case StepAction.CheckRestart:
-                var outcome = await InspectAsync(cancellationToken);
-                await restarts.CheckFilesAsync();
-                return outcome;
+                return await InspectAsync(cancellationToken);
             case StepAction.RestartReplica when !member.IsLeader:
             case StepAction.RestartLeader when member.IsLeader:
             case StepAction.Switchover when member.IsLeader && operation.Request.Kind == OperationKind.Rollout:
@@ -71,7 +69,7 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
         // A replica learns of a lowered limit from the WAL.
         await member.CatchUpAsync(operation, cancellationToken);
         var before = await InspectAsync(cancellationToken);
-        if (before.Pending?.CanApply(pendingOnLeader) != true)
+        if (before.Pending?.CanApply(leader: null) != true)
         {
             return before;
         }
@@ -101,6 +99,17 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
                 $"PostgreSQL did not start with the new {before.Pending}{cause}, and runs with its previous settings",
                 FailureCause.Quote(error)
             );
+        }
+
+        // A delayed replica keeps its pending restart until it has replayed the change of the limit.
+        if (
+            !wasLeader
+            && member.MayBeDelayed
+            && after.Pending is { Others: [] } pending
+            && pending.CanApply(pendingOnLeader)
+        )
+        {
+            return after with { Pending = PendingChanges.None };
         }
 
         return after.Pending?.CanApply(pendingOnLeader) == true

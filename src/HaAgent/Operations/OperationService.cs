@@ -1,7 +1,10 @@
+using HaAgent.Checks;
 using HaAgent.Diagnostics.Events;
+using HaAgent.Doctor;
 using HaAgent.Features;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Plans;
 using HaAgent.Postgres.Operations;
@@ -21,15 +24,16 @@ internal sealed partial class OperationService : BackgroundService
 
     private readonly FeatureContext _agent;
     private readonly MemberSteps _steps;
+    private readonly CheckRunner _checks;
     private readonly LocalMember _member;
     private readonly BackupSchedule _schedule = new();
     private readonly ILogger _logger;
     private volatile TaskCompletionSource _wake = new();
 
-    public OperationService(FeatureContext agent, RequestQueue requests)
+    public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks)
     {
         _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
-        (_agent, Options) = (agent, agent.Options);
+        (_agent, _checks, Options) = (agent, checks, agent.Options);
         _steps = new MemberSteps(_member, agent.Postgres.Restarts);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
         Runner = new OperationRunner(agent.Identity.Name, agent.Dcs, ExecuteStepAsync, agent.Clock);
@@ -90,6 +94,11 @@ internal sealed partial class OperationService : BackgroundService
         var restorePoint = $"haagent_verify_{operation.StartedAt.ToUnixTimeMilliseconds()}";
         switch (operation.Current?.Action)
         {
+            case StepAction.CheckRestart:
+                var outcome = await _steps.ExecuteAsync(operation, cancellationToken);
+                return Array.Find(await _checks.RunAllAsync(), PreventsStart) is { } problem
+                    ? new($"{problem.Cause} [{problem.Id}]. {problem.Advice?.TrimEnd('.')}", problem.Detail)
+                    : outcome;
             case StepAction.CheckRepository when operation.Request.Kind == OperationKind.Verify:
                 await Backups.RestoreTest.CheckAsync(cancellationToken);
                 return new();
@@ -114,6 +123,16 @@ internal sealed partial class OperationService : BackgroundService
             default:
                 return await _steps.ExecuteAsync(operation, cancellationToken);
         }
+    }
+
+    private static bool PreventsStart(Finding finding)
+    {
+        var isOfServerCertificate =
+            finding.Kind == FindingCatalog.CertificateNotLoaded
+            && finding.Cause.StartsWith(CertificateChecks.ServerSetting, StringComparison.Ordinal);
+        var isOfSettings =
+            finding.Kind == FindingCatalog.LibraryMissing || finding.Kind == FindingCatalog.ConfigFileError;
+        return (isOfServerCertificate || isOfSettings) && !finding.IsSilenced;
     }
 
     private void OnPublished(NodeStatus status)

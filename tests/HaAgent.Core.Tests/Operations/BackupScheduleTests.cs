@@ -10,7 +10,7 @@ public class BackupScheduleTests
     private static readonly DateTimeOffset Noon = new(2030, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void RunsOnce_WhicheverAgentAsks_AndMakesUpAMissedRun()
+    public void RunsOncePerCluster_AndMakesUpAMissedRun()
     {
         var (schedule, config) = (new BackupSchedule(), Configure("0 2 * * *"));
         Assert.Null(schedule.FindDue(ClusterState.Empty, config, Noon));

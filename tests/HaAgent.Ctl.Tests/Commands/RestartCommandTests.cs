@@ -6,11 +6,11 @@ public class RestartCommandTests
 {
     private const string Prompts =
         "When should the restart take place (e.g. 2023-09-13T18:30)  [now]: "
-        + "Are you sure you want to restart members n0, n1, n2? [y/N]: "
+        + "Are you sure you want to restart members n1, n2, n0? [y/N]: "
         + "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2)  []: ";
 
     [Fact]
-    public async Task PromptsAndThenRestartsMembersInOrder()
+    public async Task PromptsAndThenRestartsTheLeaderLast()
     {
         await using var member = new FakeMemberApi((200, "restarted successfully"), (200, ""), (200, ""));
         var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)) { Input = "\ny\n\n" }.RunAsync(
@@ -19,7 +19,7 @@ public class RestartCommandTests
         );
         Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", result.Out, Ordinal);
         Assert.EndsWith(
-            $"+\n{Prompts}Success: restart on member n0\nSuccess: restart on member n1\nSuccess: restart on member n2\n",
+            $"+\n{Prompts}Success: restart on member n1\nSuccess: restart on member n2\nSuccess: restart on member n0\n",
             result.Out,
             Ordinal
         );
@@ -316,17 +316,15 @@ public class RestartCommandTests
     }
 
     [Fact]
-    public async Task Continues_WhenMemberIsUnreachable()
+    public async Task LeavesTheLeaderAlone_WhenAReplicaFails()
     {
-        await using var member = new FakeMemberApi((200, ""));
-        var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", FakeMemberApi.UnreachableUrl);
-        var result = await new InProcessCtl(cluster).RunAsync("restart", "batman", "n0", "n1", "--force");
-        Assert.Contains("Failed: restart for member n0, ", result.Out, Ordinal);
-        Assert.EndsWith("Success: restart on member n1\n", result.Out, Ordinal);
-        Assert.Equal(
-            (1, "Error: Could not reach n0. Check that the agents are running, and check the ctl settings.\n"),
-            (result.ExitCode, result.Error)
+        await using var member = new FakeMemberApi((503, "restart failed"));
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(member.Url)).RunAsync(
+            "restart",
+            "batman",
+            "--force"
         );
+        Assert.Single(member.Requests);
+        Assert.Equal((1, "Error: Stopped before n2, n0. See haagentctl doctor.\n"), (result.ExitCode, result.Error));
     }
 }

@@ -13,7 +13,7 @@ public class BackupTests : DoctorTestBase
     private string Repository => Path.Join(Cluster.RootDirectory, "repository");
 
     [Fact]
-    public async Task TestsARestore_AcrossALeaderChange_AndFindsAGap()
+    public async Task TestsARestoreAcrossALeaderChange_AndFindsAGap()
     {
         var leader = await StartWithRepositoryAsync(nodes: 2);
         await WaitForProblemsAsync("backup_missing .*no base backup");

@@ -44,6 +44,10 @@ public class RolloutTests : PoolerTestBase
         await clients.WaitForCommitsAsync(await WaitUntilServingAsync());
         Assert.Empty((await clients.StopAsync()).Errors);
         await RunAsync("rollout --dry-run", expected: "Steps: None");
+
+        await RunAsync("edit-config --force -p max_connections=70");
+        await RunAsync(Rollout, expected: "2. restart the leader");
+        await AssertSettingAsync("max_connections", "70");
     }
 
     [Fact]
@@ -55,10 +59,11 @@ public class RolloutTests : PoolerTestBase
         await RunAsync("edit-config --force -p shared_preload_libraries=pg_stat_statments");
         await RunAsync(Rollout, exitCode: 1, "pg_stat_statments in shared_preload_libraries is not installed");
 
+        await RunAsync("edit-config --force -p shared_preload_libraries=null -p ssl=on");
+        await RunAsync(Rollout, exitCode: 1, "certificate_not_loaded");
+
         // No check foresees this failure.
-        await RunAsync(
-            "edit-config --force -p shared_preload_libraries=null -p huge_pages=on -p shared_memory_type=sysv -p shared_buffers=8000GB"
-        );
+        await RunAsync("edit-config --force -p ssl=null -p huge_pages=on -p shared_memory_type=sysv");
         await RunAsync(Rollout, exitCode: 1, "runs with its previous settings");
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
         await RunAsync("why", expected: "operation_failed");
@@ -80,7 +85,7 @@ public class RolloutTests : PoolerTestBase
     {
         var leader = await StartAsync(Options);
         await WaitForSyncStandbysAsync(1);
-        await RunAsync("drain nobody --force", exitCode: 1, "no agent named");
+        await RunAsync("drain x --force", exitCode: 1, "no agent named");
 
         var started = await leader.Rest.PostAsync(
             "/operation",

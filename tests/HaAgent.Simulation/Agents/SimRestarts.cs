@@ -15,7 +15,5 @@ internal sealed class SimRestarts(IServerProbe server, Func<int?> getOutdatedPid
                 : []
         );
 
-    public Task CheckFilesAsync() => Task.CompletedTask;
-
     public Task SaveFallbackAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }
