@@ -60,6 +60,10 @@ public static class OperationTransitions
                 VerifyError = null,
             },
             { Failure.Error: { } error, Request.Kind: OperationKind.Verify } => record with { VerifyError = error },
+            { IsRunning: false, Request.Kind: OperationKind.Backup } => record with
+            {
+                BackupError = operation.Failure?.Error,
+            },
             _ => record,
         };
     }

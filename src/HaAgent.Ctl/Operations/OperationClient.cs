@@ -117,7 +117,7 @@ internal sealed class OperationClient(CtlContext context)
         new(PrintableText.Escape($"The {request} cannot start: {cause}. Nothing was changed.") + Quote(outcome));
 
     private static string Quote(StepOutcome? outcome) =>
-        outcome?.Detail is { } detail ? $"\n  {PrintableText.Escape(detail)}" : "";
+        outcome?.Detail is { } detail ? $"\n  {PrintableText.Escape(detail, keep: "\n")}" : "";
 
     private async Task<ClusterOperation> RunChecksAsync(ClusterState cluster, ClusterOperation operation)
     {

@@ -297,20 +297,36 @@ public static class ClusterFindings
 
     private static IEnumerable<Finding> CheckOperation(ClusterSurvey survey)
     {
-        if (
-            survey.Cluster.Operations.Last is
-            { State: OperationState.Failed, Request.Kind: not OperationKind.Verify } operation
-        )
+        const string Advice = "Remove the cause, and try again.";
+        var (record, commands) = (survey.Cluster.Operations, survey.GetCommands(NodeName.None));
+        if (record.BackupError is { } backup)
+        {
+            yield return FindingCatalog.BackupFailed.Warning(
+                "the last backup has failed",
+                backup,
+                Advice,
+                commands.CreateBackup()
+            );
+        }
+
+        if (record.VerifyError is { } test)
+        {
+            yield return FindingCatalog.RestoreTestFailed.Critical(
+                "the last restore test has failed",
+                test,
+                Advice,
+                commands.VerifyBackup()
+            );
+        }
+
+        if (record.Last is { Failure: not null, Request.Kind: not (OperationKind.Backup or OperationKind.Verify) } last)
         {
             yield return FindingCatalog.OperationFailed.Warning(
-                operation.Describe(),
+                last.Describe(),
                 evidence: null,
                 "Remove the cause and resume the operation, or abort it.",
-                survey.GetCommands(NodeName.None).ShowOperation()
-            ) with
-            {
-                Question = operation.Request.Kind == OperationKind.Backup ? Question.Restore : Question.Failover,
-            };
+                commands.ShowOperation()
+            );
         }
     }
 

@@ -118,6 +118,7 @@ public static class FindingCatalog
 
     // The backups.
     public static readonly FindingKind BackupMissing = Add("backup_missing", Restore, Setup | Shared | Decisive);
+    public static readonly FindingKind BackupFailed = Add("backup_failed", Restore, Shared);
     public static readonly FindingKind BackupOld = Add("backup_old", Restore, Shared);
     public static readonly FindingKind RestoreTestFailed = Add("restore_test_failed", Restore, Shared);
     public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);

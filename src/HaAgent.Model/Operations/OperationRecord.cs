@@ -8,12 +8,14 @@ namespace HaAgent.Model.Operations;
 /// <param name="Drained">The members that are out of service until an operator returns them.</param>
 /// <param name="VerifiedAt">The start of the last successful restore test.</param>
 /// <param name="VerifyError">Why a later restore test has failed, without secrets.</param>
+/// <param name="BackupError">Why the last backup has failed, without secrets; null if it has not.</param>
 public sealed record OperationRecord(
     string[] Drained,
     ScheduledRun[] Scheduled,
     ClusterOperation? Last = null,
     DateTimeOffset? VerifiedAt = null,
-    string? VerifyError = null
+    string? VerifyError = null,
+    string? BackupError = null
 )
 {
     public static readonly OperationRecord None = new(Drained: [], Scheduled: []);

@@ -35,7 +35,12 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
             yield return $"{only.Name} is the only possible synchronous standby, so {effect} while it restarts";
         }
 
-        if (GetSteps().FirstOrDefault()?.Member == Leader && !Replicas.Any())
+        if (settings.Sync is { IsOn: true, NodeCount: > 1 } && Replicas.Count(CanConfirm) <= settings.Sync.NodeCount)
+        {
+            yield return "commits have fewer standbys than synchronous_node_count while a replica restarts";
+        }
+
+        if (GetSteps().FirstOrDefault()?.Member == Leader)
         {
             yield return "no replica can try the changes before the leader";
         }

@@ -57,6 +57,10 @@ public sealed partial class BackupTool
             );
     }
 
+    /// <summary>Checks that there is a tool, and that it can read its repository if it can list it.</summary>
+    public Task CheckAsync(CancellationToken cancellationToken) =>
+        CanList || BackupSchema.Create.Read(_settings) is null ? ListAsync(cancellationToken) : Task.CompletedTask;
+
     public async Task CreateAsync(BackupType type, CancellationToken cancellationToken)
     {
         var name = type.ToString().ToLowerInvariant();

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
@@ -35,10 +37,15 @@ public sealed class RestoreTest
     {
         (_context, _tool, _settings) = (context, tool, settings);
         _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory) ?? "/";
-        _root = Path.Join(_parent, $"haagent-verify-{context.Options.Port}");
+
+        // Members may share the parent, and their names would make the path of the socket too long.
+        var member = SHA256.HashData(Encoding.UTF8.GetBytes($"{context.Options.Scope}/{context.Options.Name}"));
+        _root = Path.Join(_parent, $"haagent-verify-{Convert.ToHexStringLower(member, 0, 4)}");
     }
 
     private string Data => Path.Join(_root, "data");
+
+    private string Links => Path.Join(Data, "pg_tblspc");
 
     private long FreeBytes => new DriveInfo(_parent).AvailableFreeSpace;
 
@@ -88,7 +95,7 @@ public sealed class RestoreTest
         {
             UnixFileSystem.CreatePrivateDirectories(Data);
             await _tool.RestoreAsync(Data, Path.Join(_root, "tablespaces"), cancellationToken);
-            CheckLinks();
+            ConfineLinks();
             await WriteConfigurationAsync(restorePoint, cancellationToken);
             await RecoverAsync(cancellationToken);
             await RunQueryAsync(cancellationToken);
@@ -116,13 +123,18 @@ public sealed class RestoreTest
             await _context.Runner.RunAsync(stop, Timeout, CancellationToken.None);
         }
 
+        if (Directory.Exists(Links))
+        {
+            File.SetUnixFileMode(Links, File.GetUnixFileMode(Links) | UnixFileMode.UserWrite);
+        }
+
         UnixFileSystem.DeleteDirectoryIfExists(_root);
     }
 
     /// <summary>Keeps recovery from writing into the directories of this member's own server.</summary>
-    private void CheckLinks()
+    private void ConfineLinks()
     {
-        var restored = Directory.GetFileSystemEntries(Path.Join(Data, "pg_tblspc"));
+        var restored = Directory.GetFileSystemEntries(Links);
         var root = UnixFileSystem.GetRealPath(_root) ?? _root;
         var paths = restored.Concat(Directory.GetDirectories(Data)).Select(UnixFileSystem.GetRealPath);
         if (paths.Any(path => path is null || !UnixFileSystem.IsWithin(path, root)))
@@ -130,13 +142,10 @@ public sealed class RestoreTest
             throw new StepFailedException("the restored data has a link that leaves the scratch directory");
         }
 
-        // Both this file and the replay of CREATE TABLESPACE would link to the original location.
+        // Both this file and the replay of CREATE TABLESPACE would link to the live location, and overwrite its pages.
+        // That record can be replayed even if the backup has the tablespace, so no new link is permitted at all.
         File.Delete(Path.Join(Data, "tablespace_map"));
-        var live = Directory.GetFileSystemEntries(Path.Join(_context.DataDirectory, "pg_tblspc"));
-        if (live.Select(Path.GetFileName).Except(restored.Select(Path.GetFileName)).Any())
-        {
-            throw new StepFailedException("a tablespace is newer than the last backup; run haagentctl backup create");
-        }
+        File.SetUnixFileMode(Links, UnixFileMode.UserRead | UnixFileMode.UserExecute);
     }
 
     /// <summary>Without TCP, archiving and workers, the server cannot reach the cluster or a publisher.</summary>
@@ -144,8 +153,10 @@ public sealed class RestoreTest
     {
         const string NeededSettings = """
             SELECT name, setting FROM pg_settings
-             WHERE name IN ('max_prepared_transactions', 'max_locks_per_transaction', 'shared_preload_libraries',
-                            'dynamic_library_path', 'restore_command')
+             WHERE name IN ('max_locks_per_transaction', 'shared_preload_libraries', 'dynamic_library_path',
+                            'restore_command')
+            UNION ALL -- The WAL may be from a time with a higher limit.
+            SELECT name, GREATEST(setting::int, 500)::text FROM pg_settings WHERE name = 'max_prepared_transactions'
             """;
         await using var session = await _context.ConnectAsync(Timeout, cancellationToken);
         var values = (await session.QueryAsync(NeededSettings)).ToDictionary(row => $"{row[0]}", row => $"{row[1]}");
@@ -203,9 +214,14 @@ public sealed class RestoreTest
             if (server.IsCompleted)
             {
                 var log = (await server).Error;
-                var cause = log.Contains("recovery ended before", StringComparison.Ordinal)
-                    ? "the WAL archive has a gap; run haagentctl backup create"
-                    : "the restored server does not start";
+                var cause = log switch
+                {
+                    _ when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) =>
+                        "a tablespace is newer than the last backup; run haagentctl backup create",
+                    _ when log.Contains("recovery ended before", StringComparison.Ordinal) =>
+                        "the WAL archive has a gap; run haagentctl backup create",
+                    _ => "the restored server does not start",
+                };
                 throw new StepFailedException(cause, FailureCause.Quote(log));
             }
 

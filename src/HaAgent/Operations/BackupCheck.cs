@@ -82,12 +82,6 @@ internal sealed class BackupCheck(FeatureContext agent)
         var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(agent.Settings.Dynamic) is not null;
         return record switch
         {
-            { VerifyError: { } error } => FindingCatalog.RestoreTestFailed.Critical(
-                "the last restore test has failed",
-                error,
-                "Remove the cause, and repeat the test.",
-                command
-            ),
             { VerifiedAt: { } time } when isScheduled && IsOld(time, check) => FindingCatalog.RestoreTestOld.Warning(
                 "the last restore test is older than haagent.backup.max_age",
                 FormatAge(time),

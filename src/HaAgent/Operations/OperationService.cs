@@ -103,7 +103,7 @@ internal sealed partial class OperationService : BackgroundService
                 await Backups.RestoreTest.CheckAsync(cancellationToken);
                 return new();
             case StepAction.CheckRepository:
-                await Backups.ListAsync(cancellationToken);
+                await Backups.CheckAsync(cancellationToken);
                 return new();
             case StepAction.Backup:
                 return await _member.RunAsPrimaryAsync(
@@ -116,7 +116,7 @@ internal sealed partial class OperationService : BackgroundService
                     cancellationToken
                 );
             case StepAction.Verify:
-                // The test compares the tablespaces in the backup with those of this member.
+                // The test follows this member's timeline.
                 await _member.CatchUpAsync(operation, cancellationToken);
                 await Backups.RestoreTest.RunAsync(restorePoint, cancellationToken);
                 return new();
@@ -152,6 +152,11 @@ internal sealed partial class OperationService : BackgroundService
 
         var (now, message, hasFailed) = (_agent.Clock.GetUtcNow(), operation.Describe(), operation.Failure is not null);
         LogProgress(_logger, hasFailed ? LogLevel.Error : LogLevel.Information, message);
+        if (operation.Failure?.Detail is { } detail)
+        {
+            LogProgress(_logger, LogLevel.Error, detail);
+        }
+
         var entry = new ClusterEvent
         {
             Id = EventIdentity.Create(_agent.Identity.Name, now.UtcTicks, message),

@@ -59,6 +59,14 @@ public class BackupTests : DoctorTestBase
         await RunAsync("backup create --type diff --force");
         await RunAsync("backup list", expected: "| diff |");
         await RunAsync(Verify);
+        Assert.Equal("1", await node.QueryAsync("SELECT count(*) FROM t"));
+
+        node.Configuration.LocalOverrides["haagent"]!["backup"]!["create_command"] = "/bin/false %t";
+        Reload(node, node.Configuration);
+        await Cluster.WaitForCyclesAsync(1, LongTimeout);
+        await RunAsync("backup create --force", exitCode: 1, "false has failed");
+        await RunAsync(Verify);
+        await WaitForProblemsAsync("backup_failed");
     }
 
     private string[] FindInArchive(string pattern) =>
