@@ -85,7 +85,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         {
             throw new RequestRefusedException(
                 403,
-                "An unprotected API accepts operations only from loopback. Set restapi.authentication or restapi.allowlist"
+                "An unprotected API accepts operations only from loopback. Set restapi.authentication"
             );
         }
 

@@ -50,7 +50,9 @@ internal sealed partial class OperationService : BackgroundService
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await Backups.RestoreTest.CleanUpAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // The next restore test reports a failure of this cleanup.
+        await Task.Run(() => Backups.RestoreTest.CleanUpAsync(), stoppingToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (!stoppingToken.IsCancellationRequested)
         {
             try
