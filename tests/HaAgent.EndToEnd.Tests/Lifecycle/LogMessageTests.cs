@@ -8,6 +8,9 @@ namespace HaAgent.EndToEnd.Tests.Lifecycle;
 /// <summary>Planned operations log no warnings, and failures are logged with their cause.</summary>
 public class LogMessageTests : ClusterTestBase
 {
+    /// <summary>These are true of every test cluster, and are logged some seconds after its start.</summary>
+    private static readonly string[] SetupFindings = ["dcs_no_redundancy", "dcs_version", "archive_off"];
+
     [Fact]
     public async Task LogsNoWarning_WhenOperationsArePlanned()
     {
@@ -44,7 +47,8 @@ public class LogMessageTests : ClusterTestBase
         Assert.Single(FindLines(leader, "postmaster.pid was left behind"));
         await Eventually.HoldsAsync("the primary is back", LongTimeout, leader.IsWritableAsync);
 
-        await leader.RunPgCtlAsync("stop", "-m", "fast");
+        // The agent can start the server again before pg_ctl has seen it stopped.
+        await leader.RunPgCtlAsync("stop", "-m", "fast", "--no-wait");
 
         await WaitForLineAsync(leader, "received fast shutdown request");
     }
@@ -100,6 +104,7 @@ public class LogMessageTests : ClusterTestBase
     /// <summary>Returns the warnings and errors, except those about the test cluster's own configuration.</summary>
     private static IEnumerable<string> ReadWarnings(TestNode node) =>
         FindLines(node, " WARNING: ")
+            .Except(SetupFindings.SelectMany(id => FindLines(node, $"Finding {id}")))
             .Concat(FindLines(node, " ERROR: "))
             .Except(FindLines(node, "in the systemd unit"))
             .Except(FindLines(node, "may revoke a lease before its TTL"));
