@@ -17,6 +17,9 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
     private (Instant At, string Situation)? _lastStart;
     private volatile Finding[]? _findings;
 
+    /// <summary>Whether the last run has found a fault that a second run must confirm before it is reported.</summary>
+    private volatile bool _hasNewFault;
+
     public CheckSchedule Schedule => check.Schedule;
 
     public bool HasResult => _findings is not null;
@@ -47,7 +50,7 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
         check.Schedule switch
         {
             CheckSchedule.Continuous => hasChanged ? TimeSpan.Zero : ContinuousInterval,
-            _ when hasChanged => IntervalAfterChange,
+            _ when hasChanged || _hasNewFault => IntervalAfterChange,
             _ when _findings?.Any(finding => finding.IsFault || finding.Severity == Severity.Unknown) == true =>
                 IntervalAfterFault,
             _ => RareInterval,
@@ -70,6 +73,8 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
     private async Task RunAsync(CheckContext context)
     {
         var (findings, error) = await _probe.RunAsync(async () => [.. await check.RunAsync(context)]);
+        var known = (_findings ?? []).Select(finding => finding.Key).ToList();
+        _hasNewFault = findings?.Any(finding => finding.IsFault && !known.Contains(finding.Key)) == true;
         _findings = findings ?? [ReportGap(context, "the check has failed or hangs") with { Detail = error }];
     }
 

@@ -22,12 +22,14 @@ public class LogMessageTests : ClusterTestBase
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await RunCtlAsync("restart", Cluster.Scope, "--force");
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        Assert.Empty(Cluster.Nodes.SelectMany(ReadWarnings));
         foreach (var node in Cluster.Nodes.OrderBy(node => node == candidate))
         {
             Assert.Equal(0, await node.StopAsync(LongTimeout));
         }
 
-        Assert.Empty(Cluster.Nodes.SelectMany(ReadWarnings));
+        // The remaining members rightly report those that have been stopped.
+        Assert.All(Cluster.Nodes.SelectMany(ReadWarnings), line => Assert.Matches("WARNING: Finding ", line));
         Assert.All(Cluster.Nodes, node => Assert.Empty(FindLines(node, "after failure")));
         Assert.Single(FindLines(candidate, $"INFO: The leader {oldLeader.Name} has released the leader lock"));
         Assert.Contains(FindLines(candidate, "Changed primary_conninfo"), line =>
