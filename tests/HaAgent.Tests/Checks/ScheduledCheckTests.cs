@@ -14,7 +14,7 @@ public class ScheduledCheckTests
 
     [Theory]
     [InlineData(false, false, 1)]
-    [InlineData(true, false, 2)]
+    [InlineData(true, false, 3)] // One run confirms the fault.
     [InlineData(false, true, 12)]
     public async Task LimitsLogins_HoweverOftenClientsAskInAMinute(bool hasFault, bool keepsChanging, int expectedRuns)
     {
