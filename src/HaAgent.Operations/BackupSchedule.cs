@@ -7,7 +7,7 @@ using HaAgent.Model.Settings;
 namespace HaAgent.Operations;
 
 /// <summary>Finds the backups and restore tests that are due. A run that was missed is made up once.</summary>
-/// <remarks>The start of a run and its mark are one write, so no two members start it. Not thread-safe.</remarks>
+/// <remarks>One DCS write starts a run and records its time, so it runs only once. Not thread-safe.</remarks>
 public sealed class BackupSchedule
 {
     private static readonly (Setting<CronExpression?> Setting, OperationRequest Request)[] Entries =

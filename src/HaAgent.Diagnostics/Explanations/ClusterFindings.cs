@@ -171,7 +171,7 @@ public static class ClusterFindings
     private static IEnumerable<Finding> CheckFailover(ClusterSurvey survey)
     {
         var commands = survey.GetCommands(NodeName.None);
-        if (survey.Cluster is { Initialize: "", IsUnlocked: true })
+        if (survey.IsBootstrapping)
         {
             return []; // No election takes place during a bootstrap.
         }

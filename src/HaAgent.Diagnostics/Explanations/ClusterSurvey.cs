@@ -83,6 +83,8 @@ public sealed record ClusterSurvey(
     internal Lsn WalEnd =>
         LeaderPosition.IsKnown ? LeaderPosition : Names.Select(GetPosition).Append(Cluster.Status.Optime).Max();
 
+    internal bool IsBootstrapping => Cluster is { Initialize: "", IsUnlocked: true };
+
     internal bool HasFinding(NodeName member, FindingKind kind) =>
         GetReport(member).Findings?.Any(finding => finding.Kind == kind) == true;
 

@@ -163,7 +163,7 @@ public sealed class DryRun
 
     private bool CheckLeader()
     {
-        if (_survey.Cluster is { Initialize: "", IsUnlocked: true })
+        if (_survey.IsBootstrapping)
         {
             return Fail("The bootstrap of the cluster has not finished.");
         }

@@ -4,7 +4,7 @@ using HaAgent.Model.Settings;
 
 namespace HaAgent.Operations.Plans;
 
-/// <summary>Takes a backup of the leader, or tests a restore on the member that matters least.</summary>
+/// <summary>Takes a backup of the leader, or tests a restore preferably on an asynchronous replica.</summary>
 internal sealed class BackupPlan(ClusterState cluster, ClusterOperation operation) : OperationPlan(cluster, operation)
 {
     public override string PointOfNoReturn =>
@@ -17,8 +17,8 @@ internal sealed class BackupPlan(ClusterState cluster, ClusterOperation operatio
         // A drained or delayed replica has the tag nofailover.
         var tester = Replicas
             .Where(replica => replica is { IsStreaming: true, RunsHaAgent: true, Tags.NoFailover: false })
+            .OrderBy(IsSynchronous)
             .Select(replica => replica.Name.Value)
-            .OrderBy(Cluster.Sync.Voters.Contains)
             .FirstOrDefault(Leader);
         OperationStep[] steps = IsTest
             ?

@@ -13,7 +13,7 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
     private string Name => Operation.Request.Member ?? "";
 
     /// <summary>The number of standbys that could confirm commits afterward.</summary>
-    private int SyncCandidateCount => OtherReplicas.Count(CanConfirm) - (Name == Leader ? 1 : 0);
+    private int SyncCandidateCount => OtherReplicas.Count(CanBeSynchronous) - (Name == Leader ? 1 : 0);
 
     private IEnumerable<Member> OtherReplicas => Replicas.Where(replica => replica.Name.Value != Name);
 

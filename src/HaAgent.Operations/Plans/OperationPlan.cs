@@ -59,10 +59,13 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
     protected string? FindPause() =>
         cluster.Members.Any(member => member.Pause) ? "the cluster is paused; run haagentctl resume" : null;
 
-    protected bool CanLead(Member replica) =>
-        replica is { IsRunning: true, Tags.NoFailover: false } && (!cluster.Sync.IsActive || CanConfirm(replica));
+    protected bool IsSynchronous(Member replica) =>
+        cluster.Sync.Voters.Contains(replica.Name.Value, StringComparer.OrdinalIgnoreCase);
 
-    protected bool CanConfirm(Member replica) =>
+    protected bool CanLead(Member replica) =>
+        replica is { IsRunning: true, Tags.NoFailover: false } && (!cluster.Sync.IsActive || CanBeSynchronous(replica));
+
+    protected bool CanBeSynchronous(Member replica) =>
         replica is { IsRunning: true, Tags: { NoSync: false, NoStream: false, SyncPriority: > 0 } }
         && !Replicas.Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
 

@@ -28,14 +28,17 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
         var effect = settings.Sync.IsStrict ? "commits wait" : "commits are not replicated synchronously";
         if (
             settings.Sync.IsOn
-            && Replicas.Where(CanConfirm).ToList() is [var only]
+            && Replicas.Where(CanBeSynchronous).ToList() is [var only]
             && GetPending(only.Name.Value).CanApply(leader: null)
         )
         {
             yield return $"{only.Name} is the only possible synchronous standby, so {effect} while it restarts";
         }
 
-        if (settings.Sync is { IsOn: true, NodeCount: > 1 } && Replicas.Count(CanConfirm) <= settings.Sync.NodeCount)
+        if (
+            settings.Sync is { IsOn: true, NodeCount: > 1 }
+            && Replicas.Count(CanBeSynchronous) <= settings.Sync.NodeCount
+        )
         {
             yield return "commits have fewer standbys than synchronous_node_count while a replica restarts";
         }
@@ -63,9 +66,9 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
         var leader = GetPending(Leader);
         var lowersLimit = leader.LoweredLimits.Length > 0;
 
-        // The first replica tries the changes, so it is the one whose failure matters least.
+        // Asynchronous replicas come first, because no commit waits for one that fails to start.
         var replicas = Replicas
-            .OrderBy(replica => Cluster.Sync.Voters.Contains(replica.Name.Value, StringComparer.OrdinalIgnoreCase))
+            .OrderBy(IsSynchronous)
             .Select(replica => new OperationStep(StepAction.RestartReplica, replica.Name.Value))
             .ToList();
         var steps = replicas.FindAll(step => GetPending(step.Member).CanApply(leader));

@@ -71,7 +71,7 @@ internal static class SessionChecks
     /// <remarks>
     /// Only one queue is followed to its head, because <c>pg_blocking_pids</c> locks the whole lock table. A head that
     /// has just run a statement may only have waited its turn for a hot row. PID 0 is a prepared transaction.
-    /// Outside a transaction, a session can only hold an advisory lock, for which a few spare workers normally wait.
+    /// Outside a transaction, a session can only hold an advisory lock, for which a few clients may wait by design.
     /// </remarks>
     public static readonly SqlCheck LockQueue = SqlCheck.FromRows(
         FindingCatalog.LockQueue,

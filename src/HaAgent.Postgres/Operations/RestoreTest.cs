@@ -191,7 +191,7 @@ public sealed class RestoreTest
         }
     }
 
-    /// <summary>A number needs the history file, which is missing if the timeline is older than the archive.</summary>
+    /// <summary>A numeric recovery_target_timeline needs a history file, which may predate the archive.</summary>
     private string ChooseTimeline()
     {
         var label = Path.Join(Data, "backup_label");

@@ -38,7 +38,7 @@ internal sealed class ServerRestarts(ServerContext context) : IServerRestarts
         await using var session = await context.ConnectAsync(Timeout, cancellationToken);
         var rows = await QueryPendingAsync(session, "SELECT name, setting FROM pg_settings WHERE pending_restart");
 
-        // A command line is no place for a secret.
+        // Omit secrets, because the values are passed on the command line of postgres.
         context.Fallback.Save(
             from row in rows
             let entry = (Name: $"{row[0]}", Value: $"{row[1]}")

@@ -75,7 +75,7 @@ public sealed class LocalMember(
                 (replayed, deadline) = (sql?.Replayed ?? replayed, Now + Timeout);
             }
 
-            await PauseAsync(deadline, "the replica does not catch up with the leader", cancellationToken);
+            await DelayOrFailAsync(deadline, "the replica does not catch up with the leader", cancellationToken);
         }
     }
 
@@ -123,7 +123,7 @@ public sealed class LocalMember(
                 return status;
             }
 
-            await PauseAsync(deadline, failure, cancellationToken);
+            await DelayOrFailAsync(deadline, failure, cancellationToken);
         }
     }
 
@@ -160,7 +160,7 @@ public sealed class LocalMember(
                 RequestStatus.Rejected rejected => (deadline, rejected.Text),
                 _ => (deadline, "the agent is busy"),
             };
-            await PauseAsync(until, text, cancellationToken);
+            await DelayOrFailAsync(until, text, cancellationToken);
             await Task.Delay(RetryInterval, clock, cancellationToken);
         }
 
@@ -178,7 +178,7 @@ public sealed class LocalMember(
         return pending is null ? null : await pending.Finished;
     }
 
-    private async Task PauseAsync(Instant deadline, string failure, CancellationToken cancellationToken)
+    private async Task DelayOrFailAsync(Instant deadline, string failure, CancellationToken cancellationToken)
     {
         await Task.Delay(PollInterval, clock, cancellationToken);
 
