@@ -157,7 +157,7 @@ find_missing_packages() {
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'bench clients '*) need iputils-arping arping ;;&
     'test --all '* | 'e2e '*) need_browser && need prometheus promtool ;;&
-    'test --all '* | 'postgres '*) need patchelf patchelf ;;&
+    'test --all '* | 'e2e '* | 'postgres '* | 'bench operations '*) need patchelf patchelf ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;
     'soak watchdog '*) need_virtual_machine ;;
     'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;

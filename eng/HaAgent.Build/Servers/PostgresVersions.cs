@@ -3,7 +3,7 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Servers;
 
-/// <summary>Provides the supported major versions of PostgreSQL.</summary>
+/// <summary>Provides the supported major versions of PostgreSQL, and a pgBackRest for the newer ones.</summary>
 internal static class PostgresVersions
 {
     /// <summary>Newer versions are not on conda-forge yet, and come from Debian unstable or experimental.</summary>
@@ -28,34 +28,65 @@ internal static class PostgresVersions
         }
 
         var prefix = Path.Join(Downloads, $"{major}");
-        var completed = Path.Join(prefix, ".completed");
         var isFromDebian = major > NewestOnCondaForge;
+        await DownloadOnceAsync(prefix, () =>
+            isFromDebian
+                ? UnpackAsync(name, prefix, $"{installed}/*", cancellation)
+                : DownloadAsync(major, prefix, cancellation)
+        );
+        return new ServerInstallation(name, Path.Join(prefix, isFromDebian ? installed : "bin"));
+    }
+
+    /// <summary>
+    /// Downloads PostgreSQL 18 and Debian's newest pgBackRest once. The installed pgBackRest may be too old for
+    /// that version.
+    /// </summary>
+    /// <returns>The environment variables with which the tests of a major upgrade find both.</returns>
+    /// <exception cref="BuildException">A download failed.</exception>
+    public static async Task<Dictionary<string, string>> GetUpgradeEnvironmentAsync(CancellationToken cancellation)
+    {
+        const string PgBackRest = "usr/bin/pgbackrest";
+        var postgres = await GetAsync(18, cancellation);
+        var prefix = Path.Join(Downloads, "pgbackrest");
+        await DownloadOnceAsync(prefix, () => UnpackAsync("pgbackrest", prefix, PgBackRest, cancellation));
+        return new()
+        {
+            ["HAAGENT_TEST_PG18_BIN"] = postgres.BinDirectory,
+            ["HAAGENT_TEST_PG18_PGBACKREST"] = Path.Join(prefix, PgBackRest),
+        };
+    }
+
+    private static async Task DownloadOnceAsync(string prefix, Func<Task> download)
+    {
+        var completed = Path.Join(prefix, ".completed");
         if (!File.Exists(completed))
         {
-            await (
-                isFromDebian ? UnpackAsync(major, prefix, cancellation) : DownloadAsync(major, prefix, cancellation)
-            );
-            await File.WriteAllTextAsync(completed, "", cancellation);
+            Paths.DeleteDirectory(prefix);
+            await download();
+            await File.WriteAllTextAsync(completed, "");
         }
-
-        return new ServerInstallation(name, Path.Join(prefix, isFromDebian ? installed : "bin"));
     }
 
     /// <summary>
     /// Unpacks Debian's package with all of its dependencies. The executables need a newer C library than the host may
     /// have, so they are changed to use the unpacked dynamic linker and libraries.
     /// </summary>
-    private static async Task UnpackAsync(int major, string prefix, CancellationToken cancellation)
+    /// <param name="programs">The path of the executables in the package. The file name may have wildcards.</param>
+    private static async Task UnpackAsync(
+        string package,
+        string prefix,
+        string programs,
+        CancellationToken cancellation
+    )
     {
-        Paths.DeleteDirectory(prefix);
         Directory.CreateDirectory(prefix);
         await using var scope = new ProcessScope();
         var archive = new DebianArchive(scope, cancellation);
         await archive.UpdateAsync("sid", "experimental");
 
-        // Only PostgreSQL comes from experimental, whose other packages often cannot be installed together.
+        // Only this package may come from experimental, whose other packages often cannot be installed together.
         var preferences = Path.Join(scope.Directory, "preferences");
-        var pin = $"Package: src:postgresql-{major}\nPin: release a=experimental\nPin-Priority: 500\n";
+        var pin = $"Package: src:{package}\nPin: release a=experimental\nPin-Priority: 500\n";
         await File.WriteAllTextAsync(preferences, pin, cancellation);
         await archive.UnpackAsync(
             prefix,
@@ -64,10 +95,10 @@ internal static class PostgresVersions
             "--yes",
             "--no-install-recommends",
             $"--option=Dir::Etc::Preferences={preferences}",
-            $"postgresql-{major}"
+            package
         );
         var libraries = Path.Join(prefix, "usr/lib/x86_64-linux-gnu");
-        foreach (var program in Directory.GetFiles(Path.Join(prefix, $"usr/lib/postgresql/{major}/bin")))
+        foreach (var program in Directory.GetFiles(prefix, programs.TrimStart('/')))
         {
             var linker = Path.Join(libraries, "ld-linux-x86-64.so.2");
             await archive.RunAsync("patchelf", ["--set-interpreter", linker, program]);
@@ -85,7 +116,6 @@ internal static class PostgresVersions
             );
         }
 
-        Paths.DeleteDirectory(prefix);
         string[] arguments =
         [
             "create",

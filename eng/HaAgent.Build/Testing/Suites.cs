@@ -1,5 +1,6 @@
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
+using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Testing;
 
@@ -108,6 +109,14 @@ internal static class Suites
 
     public static TestSuite FullSimulation { get; } =
         Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
+
+    /// <summary>Returns <see cref="Clusters"/> with the programs for a major upgrade, if they are available.</summary>
+    public static async Task<TestSuite> PrepareClustersAsync(TestSummary summary, CancellationToken cancellation)
+    {
+        var download = PostgresVersions.GetUpgradeEnvironmentAsync(cancellation);
+        var variables = await summary.SkipIfUnavailableAsync("major upgrade", download) ?? [];
+        return Clusters with { Environment = Clusters.Environment.SetItems(variables) };
+    }
 
     /// <summary>Returns a suite that also tests the amd64 <c>.deb</c> files in <c>artifacts/packages</c>.</summary>
     private static TestSuite WithPackages(TestSuite suite) => suite.WithVariable("HAAGENT_PACKAGES", Paths.Packages);

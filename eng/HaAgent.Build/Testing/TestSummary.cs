@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using HaAgent.Build.Common;
-using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Testing;
 
@@ -30,7 +29,8 @@ internal sealed class TestSummary(TextWriter output)
     /// Waits for the download of an optional server. If it fails, records a skip and returns null, except in CI, where
     /// the failure is thrown.
     /// </summary>
-    public async Task<ServerInstallation?> SkipIfUnavailableAsync(string name, Task<ServerInstallation> download)
+    public async Task<T?> SkipIfUnavailableAsync<T>(string name, Task<T> download)
+        where T : class
     {
         try
         {

@@ -26,7 +26,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     public async Task<int> EndToEndAsync(TestSelection selection, string dcs)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync([Suites.Clusters.WithVariable(Suites.DcsVariable, dcs)], selection);
+        var suite = await Suites.PrepareClustersAsync(_summary, cancellation);
+        return await BuildAndRunAsync([suite.WithVariable(Suites.DcsVariable, dcs)], selection);
     }
 
     public async Task<int> DeploymentsAsync(TestSelection selection)

@@ -54,7 +54,7 @@ internal sealed class TierVerbs
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
-        AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.Clusters);
+        Add("end-to-end", after: ["newest-etcd", "publish"], TestClustersAsync);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
@@ -77,6 +77,9 @@ internal sealed class TierVerbs
 
     private void AddTests(string name, string[] after, params IEnumerable<TestSuite> suites) =>
         Add(name, after, () => _runner.RunAsync(suites));
+
+    private async Task TestClustersAsync() =>
+        await _runner.RunAsync(await Suites.PrepareClustersAsync(_summary, _cancellation));
 
     private Task TestMutantsAsync() =>
         new MutationRunner(idlePriority: true, _cancellation).RunAsync(names: [], _summary);
