@@ -1,7 +1,7 @@
-using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Doctor;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Operations;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operations;
@@ -10,7 +10,7 @@ public class BackupTests : DoctorTestBase
 {
     private const string Verify = "backup verify --force";
 
-    private string Repository => Path.Join(Cluster.RootDirectory, "repository");
+    private PgBackRestRepository Repository => new(Cluster, InstalledPrograms.PgBackRest);
 
     [Fact]
     public async Task TestsARestoreAcrossALeaderChange_AndFindsAGap()
@@ -70,7 +70,7 @@ public class BackupTests : DoctorTestBase
     }
 
     private string[] FindInArchive(string pattern) =>
-        Directory.GetFiles(Path.Join(Repository, "archive"), pattern, SearchOption.AllDirectories);
+        Directory.GetFiles(Repository.ArchiveDirectory, pattern, SearchOption.AllDirectories);
 
     private Task RunAsync(string command, int exitCode = 0, string expected = "") =>
         Cluster.Ctl.ExpectAsync(command, exitCode, expected);
@@ -83,37 +83,10 @@ public class BackupTests : DoctorTestBase
                 Nodes = nodes,
                 UseWitness = false,
                 TtlSeconds = 60,
+                LocalOverrides = Json("""{"haagent": {"backup": {"check_query": "TABLE t"}}}"""),
             }
         );
-        foreach (var node in Cluster.Nodes)
-        {
-            var file = Path.Join(node.RootDirectory, "pgbackrest.conf");
-            await File.WriteAllTextAsync(
-                file,
-                $"""
-                [global]
-                repo1-path={Repository}
-                repo1-bundle=y
-                lock-path={node.RootDirectory}/lock
-                log-level-file=off
-                compress-type=lz4
-                start-fast=y
-                [demo]
-                pg1-path={node.DataDirectory}
-                pg1-port={node.Configuration.PostgresPort}
-                pg1-socket-path={node.Configuration.RunDirectory}
-                pg1-user={AgentConfiguration.Superuser}
-                """
-            );
-            var settings = Json("""{"haagent": {"backup": {"check_query": "TABLE t"}}, "postgresql": {}}""");
-            settings["postgresql"]!["parameters"] = new JsonObject
-            {
-                ["archive_mode"] = true,
-                ["archive_command"] = $"{InstalledPrograms.PgBackRest} --config {file} --stanza=demo archive-push %p",
-            };
-            node.WriteConfiguration(node.Configuration with { LocalOverrides = settings });
-        }
-
+        Repository.ConfigureNodes();
         await Cluster.StartAgentsAsync();
         await Cluster.WaitForReplicasAsync(nodes - 1, LongTimeout);
         return await Cluster.WaitForLeaderAsync(LongTimeout);

@@ -84,6 +84,18 @@ public sealed record AgentConfiguration
         return string.Concat(document.Select(section => FormatSection(section.Key, section.Value)));
     }
 
+    /// <summary>Returns a copy with one more local setting.</summary>
+    /// <param name="path">The keys, separated by dots, such as <c>postgresql.parameters.archive_mode</c>.</param>
+    public AgentConfiguration WithSetting(string path, JsonNode value)
+    {
+        var overrides = LocalOverrides.DeepClone().AsObject();
+        var change = Enumerable
+            .Reverse(path.Split('.'))
+            .Aggregate(value, (inner, key) => new JsonObject { [key] = inner });
+        Merge(overrides, change.AsObject());
+        return this with { LocalOverrides = overrides };
+    }
+
     /// <summary>Returns a copy with floating IP addresses on <c>eth0</c> of <see cref="Host"/>.</summary>
     public AgentConfiguration WithFloatingIp(params string[] addresses)
     {

@@ -12,6 +12,8 @@ public sealed class CtlProcessRunner(AgentConfiguration configuration, string co
         ["PGPASSWORD"] = configuration.SuperuserPassword,
     };
 
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
+
     /// <summary>Runs a command to completion.</summary>
     /// <param name="input">The answers to the command's prompts.</param>
     /// <remarks>
@@ -22,7 +24,7 @@ public sealed class CtlProcessRunner(AgentConfiguration configuration, string co
         CommandRunner.RunAsync(
             "setsid",
             [AgentBinaries.Ctl, "-c", configurationFile, .. arguments],
-            TimeSpan.FromSeconds(60),
+            Timeout,
             input,
             _environment
         );

@@ -12,6 +12,8 @@ namespace HaAgent.Testing.Cluster;
 /// </summary>
 public sealed partial class TestNode : IAsyncDisposable
 {
+    private const int CommandTimeoutSeconds = 5;
+
     private readonly List<ChildProcess> _runs = [];
     private readonly AgentBlocker? _blocker;
 
@@ -92,7 +94,7 @@ public sealed partial class TestNode : IAsyncDisposable
             SslMode = SslMode.Disable,
             Pooling = false,
             Timeout = 2,
-            CommandTimeout = 5,
+            CommandTimeout = CommandTimeoutSeconds,
             CancellationTimeout = -1, // do not wait for a hung server to confirm a cancellation
         }.ConnectionString;
 
@@ -263,12 +265,16 @@ public sealed partial class TestNode : IAsyncDisposable
     }
 
     /// <summary>Runs SQL and returns the first column of the first row as text, or null if there is no value.</summary>
-    public async Task<string?> QueryAsync(string sql)
+    public Task<string?> QueryAsync(string sql) => QueryAsync(sql, TimeSpan.FromSeconds(CommandTimeoutSeconds));
+
+    /// <inheritdoc cref="QueryAsync(string)"/>
+    public async Task<string?> QueryAsync(string sql, TimeSpan timeout)
     {
         await using var connection = await ConnectAsync();
 #pragma warning disable CA2100 // the SQL comes from the tests
         await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
 #pragma warning restore CA2100
+        command.CommandTimeout = (int)timeout.TotalSeconds;
         return await command.ExecuteScalarAsync() as string;
     }
 

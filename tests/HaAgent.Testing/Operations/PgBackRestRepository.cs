@@ -1,0 +1,67 @@
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Testing.Operations;
+
+/// <summary>A pgBackRest repository that all nodes of a cluster share.</summary>
+/// <param name="program">The path of <c>pgbackrest</c>.</param>
+public sealed class PgBackRestRepository(TestCluster cluster, string program)
+{
+    private const string Stanza = "demo";
+
+    public string RootDirectory => Path.Join(cluster.RootDirectory, "repository");
+
+    public string ArchiveDirectory => Path.Join(RootDirectory, "archive");
+
+    /// <summary>
+    /// Returns the directory below which a node's tablespaces are restored. The locations in a backup may belong to
+    /// another node on the same machine.
+    /// </summary>
+    public static string GetTablespaceRoot(TestNode node) => Path.Join(node.RootDirectory, "tablespaces");
+
+    /// <summary>Sets <c>archive_command</c> and <c>restore_command</c>. The stanza is not created.</summary>
+    public void ConfigureNodes()
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            File.WriteAllText(
+                GetConfigurationFile(node),
+                $"""
+                [global]
+                repo1-path={RootDirectory}
+                repo1-bundle=y
+                lock-path={node.RootDirectory}/lock
+                spool-path={node.RootDirectory}/spool
+                log-level-file=off
+                compress-type=lz4
+                start-fast=y
+                [{Stanza}]
+                pg1-path={node.DataDirectory}
+                pg1-port={node.Configuration.PostgresPort}
+                pg1-socket-path={node.Configuration.RunDirectory}
+                pg1-user={AgentConfiguration.Superuser}
+                tablespace-map-all={GetTablespaceRoot(node)}
+                """
+            );
+            var command = $"{program} {string.Join(' ', GetOptions(node))}";
+            node.WriteConfiguration(
+                node.Configuration.WithSetting("postgresql.parameters.archive_mode", true)
+                    .WithSetting("postgresql.parameters.archive_command", $"{command} archive-push %p")
+                    .WithSetting("postgresql.recovery_conf.restore_command", $"{command} archive-get %f %p")
+            );
+        }
+    }
+
+    /// <summary>Runs pgBackRest with the configuration of a node.</summary>
+    public Task<CommandResult> RunAsync(TestNode node, params string[] arguments) =>
+        CommandRunner.RunAsync(
+            program,
+            [.. GetOptions(node), .. arguments],
+            TimeSpan.FromMinutes(5),
+            unprivileged: true
+        );
+
+    private static string GetConfigurationFile(TestNode node) => Path.Join(node.RootDirectory, "pgbackrest.conf");
+
+    private static string[] GetOptions(TestNode node) => ["--config", GetConfigurationFile(node), $"--stanza={Stanza}"];
+}
