@@ -301,10 +301,21 @@ internal static class BuildCommandLine
             """
         );
         clients.WithAction(result => programs.BenchAsync(["clients", .. GetValues(result, "arguments")]));
+        var operations = CreateVerbWithArguments(
+            "operations",
+            """
+            Measure a rollout, a major upgrade and a restore under pgbench, and check the data afterwards.
+              --only NAME  run only rollout, typo, upgrade-10, upgrade-100 or restore
+              --dcs NAME   use etcd (default) or consul
+              --bin DIR    measure the programs in DIR instead of artifacts/publish
+            """
+        );
+        operations.WithAction(result => programs.BenchAsync(["operations", .. GetValues(result, "arguments")]));
         var bench = CreateVerb("bench", "Run a benchmark.");
         bench.Add(clients);
         bench.Add(failover);
         bench.Add(footprint);
+        bench.Add(operations);
         return bench;
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Bench.Clients;
 using HaAgent.Bench.Failover;
+using HaAgent.Bench.Operations;
 using HaAgent.Testing.Dcs;
 
 namespace HaAgent.Bench;
@@ -13,16 +14,19 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public const string Compare = "compare";
     public const string Failover = "failover";
     public const string Footprint = "footprint";
+    public const string Operations = "operations";
 
     public const string Usage = """
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
                ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
+               ./build.sh bench operations [--only NAME] [--bin DIR] [--dcs NAME]
                ./build.sh soak compare [--plans N] [--first-seed N] [--seed N]... [--parallel N] [--list]
                                        [--bin DIR] [--dcs NAME]
           --ours       Measure only HaAgent, without Patroni.
           --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
           --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
+          --only NAME  Run only one operation: rollout, typo, upgrade-10, upgrade-100 or restore.
           --minutes N  Measure for N minutes each while idle, with health checks, and with writes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
           --dcs LIST   Use etcd (default) or consul. The failover benchmark also accepts etcd,consul.
@@ -42,6 +46,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public IReadOnlyList<ClientPath> Paths { get; private init; } = ClientPath.All;
 
     public IReadOnlyList<FailoverCase> Cases { get; private init; } = FailoverCase.All;
+
+    public IReadOnlyList<OperationCase> OperationCases { get; private init; } = OperationCase.All;
 
     /// <summary>The directory with the executables to measure, or null for the most recently published ones.</summary>
     public string? BinDirectory { get; private init; }
@@ -69,8 +75,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
-        arguments is [Clients or Compare or Failover or Footprint, .. var rest]
-            ? new BenchmarkOptions(arguments[0]).With(rest)
+        arguments is [Clients or Compare or Failover or Footprint or Operations, .. var rest]
+            ? new BenchmarkOptions(arguments[0]) { SkipPatroni = arguments[0] == Operations }.With(rest)
             : null;
 
     private BenchmarkOptions? With(ReadOnlySpan<string> arguments) =>
@@ -101,6 +107,12 @@ internal sealed record BenchmarkOptions(string Benchmark)
                 this with
                 {
                     Paths = paths,
+                }
+            ).With(rest),
+            ["--only", var name, .. var rest] when Benchmark == Operations && OperationCase.Find(name) is { } found => (
+                this with
+                {
+                    OperationCases = [found],
                 }
             ).With(rest),
             ["--plans", var text, .. var rest] when Benchmark == Compare && ParseCount(text) is { } plans => (

@@ -5,10 +5,11 @@ using HaAgent.Bench.Clients;
 using HaAgent.Bench.Compare;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Footprint;
+using HaAgent.Bench.Operations;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
-// Runs one benchmark that compares HaAgent with Patroni. The report is printed and also saved in artifacts/.
+// Runs one benchmark. The report is printed and also saved in artifacts/.
 if (BenchmarkOptions.Parse(args) is not { } options)
 {
     Console.Error.WriteLine(BenchmarkOptions.Usage);
@@ -55,6 +56,9 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
             BenchmarkOptions.Clients => new ClientBenchmark(agents, options.Rounds, cancellationToken).RunAsync(
                 options.Paths
             ),
+            BenchmarkOptions.Operations => new OperationsBenchmark(agents[0], cancellationToken).RunAsync(
+                options.OperationCases
+            ),
             _ => new FailoverBenchmark(
                 agents,
                 options.Rounds ?? FailoverBenchmark.DefaultRounds,
@@ -70,5 +74,5 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     );
     await File.WriteAllTextAsync(file, report.ToMarkdown(), cancellationToken);
     Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
-    return 0;
+    return report.HasFailedChecks ? 1 : 0;
 });

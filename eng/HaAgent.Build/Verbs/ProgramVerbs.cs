@@ -18,7 +18,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(15);
 
-    /// <summary>The variables that select the native executables. Without them, the ordinary build runs.</summary>
+    /// <summary>The variables that select the executables. Without them, the ordinary build runs.</summary>
     private ImmutableDictionary<string, string> _environment = [];
 
     public async Task<int> DemoAsync(IEnumerable<string> flags, string dcs, bool native)
@@ -41,6 +41,11 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         if (!arguments.Contains("--bin") && !arguments.Contains("--list"))
         {
             await UseNativeProgramsAsync();
+        }
+
+        if (arguments is ["operations", ..])
+        {
+            _environment = _environment.SetItems(await PostgresVersions.GetUpgradeEnvironmentAsync(cancellation));
         }
 
         return await BuildAndRunAsync("tools/HaAgent.Bench", arguments, inMemory);

@@ -4,6 +4,9 @@ namespace HaAgent.Bench.Reporting;
 /// <param name="Rows">The header, followed by the data rows. The first column holds the labels.</param>
 internal sealed record BenchmarkReport(IReadOnlyList<string[]> Rows, IReadOnlyList<string> Notes)
 {
+    /// <summary>Whether a correctness check has failed. Times are never checked.</summary>
+    public bool HasFailedChecks { get; init; }
+
     /// <summary>Formats the report with aligned columns, for a terminal.</summary>
     public string ToPlainText()
     {
