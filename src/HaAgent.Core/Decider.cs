@@ -110,6 +110,12 @@ public static class Decider
             ReinitializationRules.All
         ),
         new(
+            "Hold",
+            "These rules apply during the cutover of a restore or a major upgrade, and to a node that has missed one.",
+            HoldRules.AppliesTo,
+            HoldRules.All
+        ),
+        new(
             "Preconditions",
             "These rules check the member name, the lease guard, the data directory and the cluster's keys in the DCS.",
             _ => true,

@@ -78,6 +78,9 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int link(string existingPath, string newPath);
 
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int rename(string existingPath, string newPath);
+
     /// <summary>unlink(2). Returns 0, or -1 on failure.</summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int unlink(string path);

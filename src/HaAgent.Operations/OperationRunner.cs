@@ -12,24 +12,65 @@ namespace HaAgent.Operations;
 public delegate Task<StepOutcome?> StepExecutor(ClusterOperation operation, CancellationToken cancellationToken);
 
 /// <summary>Advances the operation. Every agent runs one, and each change is a compare-and-set.</summary>
-public sealed class OperationRunner(NodeName self, IDcs dcs, StepExecutor execute, TimeProvider clock)
+/// <param name="cleanUp">Removes the local data of abandoned work. It receives the latest operation.</param>
+public sealed class OperationRunner(
+    NodeName self,
+    IDcs dcs,
+    StepExecutor execute,
+    Func<ClusterOperation?, Task> cleanUp,
+    TimeProvider clock
+)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Long enough for a failover or a reboot.</summary>
-    private static readonly TimeSpan ObstacleTimeout = TimeSpan.FromMinutes(5);
+    /// <summary>Applies between two steps, when clients may be waiting.</summary>
+    private static readonly TimeSpan FastPollInterval = TimeSpan.FromMilliseconds(10);
+
+    private DcsVersion? _cleanedAt;
+    private bool _hasHandledRollback;
 
     /// <summary>Raised after this agent has written a new state.</summary>
     public event Action<ClusterOperation>? Written;
 
     private ClusterState? Cluster => (dcs.Latest as DcsReading.Available)?.Cluster;
 
-    /// <summary>Returns when no operation is running, or the DCS is unavailable. Calls must not overlap.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public bool HasWork(ClusterState cluster) =>
+        cluster.Operations.Last is { IsRunning: true } || cluster.OperationsVersion != _cleanedAt;
+
+    /// <summary>Returns when no operation is running, or the DCS is unavailable or was restored.</summary>
+    /// <remarks>Calls must not overlap.</remarks>
+    public async Task RunAsync(ClusterState cluster, bool isDcsRolledBack, CancellationToken cancellationToken)
+    {
+        // End an operation that a restored DCS has brought back, because its steps may be long past.
+        if (isDcsRolledBack && !_hasHandledRollback && cluster.Operations.Last is { IsOpen: true } stale)
+        {
+            await WriteAsync(cluster, stale with { State = OperationState.Aborted, Failure = null }, cancellationToken);
+            return;
+        }
+
+        _hasHandledRollback = isDcsRolledBack;
+        await CleanUpAsync(cancellationToken);
+        await RunStepsAsync(cancellationToken);
+        await CleanUpAsync(cancellationToken);
+    }
+
+    private async Task CleanUpAsync(CancellationToken cancellationToken)
+    {
+        if (_cleanedAt != Cluster?.OperationsVersion && await ReadAsync(cancellationToken) is { } cluster)
+        {
+            _cleanedAt = cluster.OperationsVersion;
+            await cleanUp(cluster.Operations.Last);
+        }
+    }
+
+    private async Task RunStepsAsync(CancellationToken cancellationToken)
     {
         var (version, since) = (DcsVersion.Absent, Instant.Now(clock));
-        while (Cluster is { Operations.Last: { IsRunning: true } operation } cluster)
+        while (
+            Cluster is { Operations.Last: { IsRunning: true } operation } cluster
+            && !cluster.OperationsVersion.IsOlderThan(version)
+        )
         {
             if (cluster.OperationsVersion != version)
             {
@@ -45,7 +86,8 @@ public sealed class OperationRunner(NodeName self, IDcs dcs, StepExecutor execut
                 await WriteAsync(cluster, next, cancellationToken);
             }
 
-            await Task.Delay(PollInterval, clock, cancellationToken);
+            var isBetweenSteps = operation.Current?.Member == self.Value || Instant.Now(clock) - since < PollInterval;
+            await Task.Delay(isBetweenSteps ? FastPollInterval : PollInterval, clock, cancellationToken);
         }
     }
 
@@ -101,12 +143,13 @@ public sealed class OperationRunner(NodeName self, IDcs dcs, StepExecutor execut
             return isAgentGone ? OperationTransitions.FinishStep(operation, outcome: null) : null;
         }
 
-        if (OperationPlan.For(cluster, operation).FindObstacle() is not { } obstacle)
+        var plan = OperationPlan.For(cluster, operation);
+        if (plan.FindObstacle() is not { } obstacle)
         {
             return OperationTransitions.BeginStep(cluster, operation);
         }
 
-        return unchangedFor > ObstacleTimeout ? OperationTransitions.FinishStep(operation, new(obstacle)) : null;
+        return unchangedFor >= plan.ObstacleTimeout ? OperationTransitions.FinishStep(operation, new(obstacle)) : null;
     }
 
     private async Task RunStepAsync(ClusterState cluster, ClusterOperation operation, CancellationToken stopping)
@@ -130,7 +173,9 @@ public sealed class OperationRunner(NodeName self, IDcs dcs, StepExecutor execut
                     return;
                 }
 
-                await Task.Delay(PollInterval, clock, stopping);
+                var delay = Task.Delay(PollInterval, clock, stopping);
+                await (next is null ? Task.WhenAny(work, delay) : delay);
+                stopping.ThrowIfCancellationRequested();
             }
         }
         finally

@@ -194,10 +194,19 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     /// <param name="settings">The local configuration.</param>
     public BackupTool GetBackupTool(JsonObject settings) => new(_context, settings);
 
+    /// <param name="settings">The local configuration.</param>
+    public LocalCutovers GetCutovers(JsonObject settings) => new(_context, settings);
+
     public void RequestProbe() => _monitor.RequestPoll();
 
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
         _monitor.ProbeAsync(deadline, cancellationToken);
+
+    public async Task<DataDirectory> ReadDirectoryAsync()
+    {
+        await _monitor.PollAsync().ConfigureAwait(false);
+        return Latest.Directory;
+    }
 
     public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => _writeProbe.RunAsync(deadline);
 

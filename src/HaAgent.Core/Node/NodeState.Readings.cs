@@ -22,6 +22,8 @@ public sealed partial record NodeState
     [
         // This step compares the state with the nofailover tag, which was derived from the unchanged state.
         (state, view) => state.TrackCopyableSlots(view),
+        // No other step may compare new data with what is known of the old data.
+        (state, view) => state.TrackGeneration(view),
         // The local server.
         (state, view) => state.ApplyDirectoryReading(view),
         (state, view) => state.ApplyServerReading(view),
@@ -112,11 +114,14 @@ public sealed partial record NodeState
         if (!view.IsRunning())
         {
             // While the server was down, the cluster may have moved to a new timeline, or pg_rewind may have been
-            // interrupted. So check existing data for divergence.
+            // interrupted. So check existing data for divergence, even if it becomes readable only later.
             return this with
             {
                 Server = Server.WithStoppedServerFound(),
-                Divergence = view.Directory() is null ? Divergence.WithoutDivergence() : Divergence.WithCheckDue(),
+                Divergence =
+                    view.Postgres.Directory is DataDirectory.Empty
+                        ? Divergence.WithoutDivergence()
+                        : Divergence.WithCheckDue(),
             };
         }
 

@@ -1,6 +1,7 @@
 using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -23,9 +24,12 @@ public sealed partial record NodeState
 
     private DcsRollback? DetectRollback(ClusterState cluster, NodeName self, Instant at)
     {
+        // A major upgrade starts again at timeline 1.
+        var generation = cluster.Operations.Hold?.Generation ?? cluster.Operations.Generation?.Number;
+        var timeline = generation > Data.Record.Generation ? Timeline.Unknown : Data.Record.ClusterTimeline;
         var rollback = Dcs.Last is { } last
             ? DcsRollback.Detect(last, cluster, at)
-            : DcsRollback.DetectAtStartup(Data.Record.Dcs, Data.Record.ClusterTimeline, cluster, at);
+            : DcsRollback.DetectAtStartup(Data.Record.Dcs, timeline, cluster, at);
         if (rollback is null)
         {
             return null;
@@ -81,6 +85,11 @@ public sealed partial record NodeState
             return false;
         }
 
+        if (view.IsDcsFromBeforeUpgrade())
+        {
+            return false;
+        }
+
         if (key.Name == view.Self)
         {
             return Leadership is { Origin: LockOrigin.Incumbent, ReclaimUntil: null } && rollback.IsRepairedIn(cluster);
@@ -113,6 +122,30 @@ public sealed partial record NodeState
             : this;
     }
 
+    /// <summary>Joins a new generation, and forgets the positions and timelines of the previous one.</summary>
+    private NodeState TrackGeneration(NodeView view)
+    {
+        if (view.GetMissedGeneration() is not { } generation || !Generations.CanJoin(view, generation))
+        {
+            return this;
+        }
+
+        var old = Data.Record;
+        var previous =
+            old.SystemIdentifier == generation.SystemIdentifier ? old.PreviousSystemIdentifier : old.SystemIdentifier;
+        var record = new NodeRecord { Generation = generation.Number, PreviousSystemIdentifier = previous };
+        var state = this with { Data = DataEvidence.From(record) };
+        return view.IsStoppedAndIdle()
+            ? state with
+            {
+                Server = new ServerState().WithStoppedServerFound(),
+                Divergence = new DivergenceState().WithCheckDue(),
+                Dcs = Dcs.WithoutFormerLeader(),
+                Peers = Peers.WithoutReadings(),
+            }
+            : state;
+    }
+
     private NodeState DiscardObsoleteEvidence(NodeView view)
     {
         // A cluster that is bootstrapped from a backup has the system identifier of the old one, but not its history.
@@ -128,7 +161,11 @@ public sealed partial record NodeState
 
     private NodeState TrackDataRollback(NodeView view)
     {
-        if (view.Directory() is not { IsUnfinished: false } directory || view.HasSystemIdMismatch())
+        if (
+            view.Directory() is not { IsUnfinished: false } directory
+            || view.HasSystemIdMismatch()
+            || view.GetHold() is { StopsServers: true }
+        )
         {
             return this;
         }
@@ -159,6 +196,9 @@ public sealed partial record NodeState
         {
             SystemIdentifier = directory.SystemIdentifier,
             CopyId = directory.CopyId,
+            Generation = Data.Record.Generation,
+            PreviousSystemIdentifier =
+                Data.Record.SystemIdentifier.Length == 0 ? Data.Record.PreviousSystemIdentifier : "",
             IsUnverified = !view.IsRunning() && cluster.Sync.Leader != view.Self,
         };
 

@@ -160,6 +160,8 @@ internal static class NodeViewExtensions
     public static bool IsForeignCluster(this NodeView view) =>
         view.HasSystemIdMismatch()
         && view.Directory() is { IsUnfinished: false }
+        && view.GetHold() is null
+        && !view.IsDcsFromBeforeUpgrade()
         && view.State.Operation is not { CreatesCluster: true };
 
     /// <summary>
@@ -171,13 +173,14 @@ internal static class NodeViewExtensions
         && cluster.Initialize != directory.SystemIdentifier;
 
     /// <summary>
-    /// Returns whether the data directory is intact, belongs to this cluster, has not been replaced, and has not
-    /// diverged.
+    /// Returns whether the data directory is intact, belongs to this cluster, has not been replaced, has not
+    /// diverged, and is not held.
     /// </summary>
     public static bool CanBeStarted(this NodeView view) =>
         view.Directory() is { IsDamaged: false, IsUnfinished: false }
         && !view.State.Server.IsDirectoryReplaced
         && !view.HasDiverged()
+        && view.GetHold() is null
         && !view.IsForeignCluster();
 
     /// <summary>Converts a wall-clock time to an instant on the monotonic clock.</summary>

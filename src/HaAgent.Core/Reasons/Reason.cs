@@ -104,6 +104,8 @@ public enum ReasonId
     DirectoryReplacedWhileLeading,
     DirectoryIncomplete,
     DirectoryDamaged,
+    Held,
+    GenerationMissed,
     DirectoryInvalidWhileLeading,
     BootstrapAbandoned,
     DirectoryEmptyInPause,

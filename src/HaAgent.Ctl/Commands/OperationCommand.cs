@@ -5,6 +5,7 @@ using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Operations;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
+using HaAgent.Operations;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -46,7 +47,7 @@ internal sealed class OperationCommand : CtlCommand
             Details =
             [
                 "ACTION is status, resume or abort. The exit code of status is 1 after a failure or an abort.",
-                "An abort undoes no step. A restart or a switchover that has begun is completed.",
+                "An abort rolls back a restore or an upgrade before its point of no return, and undoes nothing else.",
             ],
             Examples = [new CommandExample("operation status --wait", "Follow the running operation.")],
         };
@@ -79,11 +80,21 @@ internal sealed class OperationCommand : CtlCommand
                 );
                 client.PrintResult(last);
                 break;
+            case ("resume", { CanContinue: true } waiting):
+                await client.ContinueAsync(waiting, args.Has(DryRunReport.Option));
+                break;
             case ("resume", { State: not OperationState.Succeeded } stopped):
                 await StartAsync(args, context, stopped.Request);
                 break;
-            case ("abort", { State: OperationState.Running or OperationState.Failed } open):
+            case ("abort", { CanAbort: true } open):
                 context.Terminal.WriteLine($"Status: {open.Describe()}");
+                if (open.IsCommitted && OperationTransitions.Abort(cluster, open).IsRunning)
+                {
+                    context.Terminal.WriteLine(
+                        "Warning: This returns to the old version. Any commits on the new version are lost."
+                    );
+                }
+
                 if (!args.Has(DryRunReport.Option))
                 {
                     await context.ConfirmAsync("Abort it?", "Nothing was changed.");

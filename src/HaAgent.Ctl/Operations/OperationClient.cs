@@ -17,9 +17,12 @@ namespace HaAgent.Ctl.Operations;
 internal sealed class OperationClient(CtlContext context)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(15);
 
-    public async Task RunAsync(OperationRequest request, bool isDryRun)
+    private readonly HashSet<string> _printed = [];
+
+    /// <returns>The operation as it has ended, or waits for the operator; null after a dry run.</returns>
+    public async Task<ClusterOperation?> RunAsync(OperationRequest request, bool isDryRun)
     {
         var cluster = await context.Dcs.ReadAsync();
         var settings = ClusterConfig.From(cluster).Settings ?? HaSettings.Default;
@@ -34,18 +37,39 @@ internal sealed class OperationClient(CtlContext context)
         if (isDryRun)
         {
             Print("This was a dry run. Nothing was changed.");
-            return;
+            return null;
         }
 
         await context.ConfirmAsync($"Start the {request}?", "Aborted. Nothing was changed.");
         var started = await SendToAnyAsync(
             HttpMethod.Post,
             "operation",
-            request,
+            operation.Request,
             OperationJson.Default.ClusterOperation
         );
         Print("The agents continue even if this command is interrupted.");
-        await FollowAsync(started);
+        return await FollowAsync(started);
+    }
+
+    /// <summary>Continues an operation at its current step.</summary>
+    public async Task ContinueAsync(ClusterOperation operation, bool isDryRun)
+    {
+        var cluster = await context.Dcs.ReadAsync();
+        PrintPlan(
+            OperationPlan.For(cluster, OperationTransitions.Continue(operation)),
+            ClusterConfig.From(cluster).Settings ?? HaSettings.Default
+        );
+        if (!isDryRun)
+        {
+            await context.ConfirmAsync(
+                $"Continue the {operation.Request}?",
+                $"Nothing was changed: {operation.Describe()}."
+            );
+            _printed.UnionWith(DescribeProgress(cluster, operation));
+            await FollowAsync(
+                await SendToAnyAsync(HttpMethod.Post, "resume-operation", null, OperationJson.Default.ClusterOperation)
+            );
+        }
     }
 
     public async Task AbortAsync()
@@ -56,7 +80,14 @@ internal sealed class OperationClient(CtlContext context)
             null,
             OperationJson.Default.ClusterOperation
         );
-        Print($"Success: {aborted.Describe()}");
+        _printed.UnionWith(DescribeProgress(ClusterState.Empty, aborted));
+        var ended = await WaitAsync(aborted);
+        if (ended.State == OperationState.Failed)
+        {
+            PrintResult(ended);
+        }
+
+        Print($"Success: {ended.Describe()}");
     }
 
     public Task<BackupInfo[]> ListBackupsAsync() =>
@@ -64,53 +95,101 @@ internal sealed class OperationClient(CtlContext context)
 
     /// <summary>Prints each step as it begins, until the operation ends.</summary>
     /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
-    public async Task FollowAsync(ClusterOperation operation)
+    public async Task<ClusterOperation> FollowAsync(ClusterOperation operation)
     {
-        var printed = new HashSet<string>();
+        var ended = await WaitAsync(operation);
+        PrintResult(ended);
+        return ended;
+    }
+
+    /// <summary>The operation outlasts an outage of the DCS, so its progress does too.</summary>
+    private async Task<ClusterState?> TryReadAsync()
+    {
+        try
+        {
+            return await context.Dcs.ReadAsync();
+        }
+        catch (CtlException e)
+        {
+            PrintOnce([$"waiting: {e.Message}"]);
+            return null;
+        }
+    }
+
+    private void PrintOnce(IEnumerable<string> lines)
+    {
+        foreach (var line in lines.Where(_printed.Add))
+        {
+            context.Terminal.WriteLine($"{context.FormatCurrentTime()} {line}");
+        }
+    }
+
+    private async Task<ClusterOperation> WaitAsync(ClusterOperation operation)
+    {
         while (operation.IsRunning)
         {
             await context.SleepAsync(PollInterval);
-            var cluster = await context.Dcs.ReadAsync();
+            if (await TryReadAsync() is not { } cluster)
+            {
+                continue;
+            }
+
             operation =
                 cluster.Operations.Last is { } last && last.StartedAt == operation.StartedAt
                     ? last
                     : throw new CtlException(
                         "Another operation has begun. haagentctl events shows how this one ended."
                     );
-            foreach (var line in DescribeProgress(cluster, operation).Where(printed.Add))
-            {
-                Print($"{context.FormatCurrentTime()} {line}");
-            }
+            PrintOnce(DescribeProgress(cluster, operation));
         }
 
-        PrintResult(operation);
+        return operation;
     }
 
     /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
     public void PrintResult(ClusterOperation operation)
     {
-        if (operation.State is OperationState.Failed or OperationState.Aborted)
+        if (operation is { State: OperationState.RolledBack, IsAborted: true })
         {
+            throw new CtlException($"{operation.Describe()}. The cluster has its previous data.");
+        }
+
+        if (operation.State is OperationState.Failed or OperationState.Aborted or OperationState.RolledBack)
+        {
+            var purpose = operation.State == OperationState.RolledBack ? "try again" : "continue";
             throw new CtlException(
-                $"{operation.Describe()}.{Quote(operation.Failure)}\nTo continue, run haagentctl operation resume."
+                $"{operation.Describe()}.{Quote(operation.Failure)}\nTo {purpose}, run haagentctl operation resume."
             );
         }
 
-        Print($"{(operation.IsRunning ? "Status" : "Success")}: {operation.Describe()}");
+        Print($"{(operation.IsOpen ? "Status" : "Success")}: {operation.Describe()}");
     }
 
     public static IEnumerable<string> DescribeProgress(ClusterState cluster, ClusterOperation operation)
     {
-        var lines = operation
-            .Finished.Select(finished => finished.Step)
-            .Append(operation.Current)
-            .Where(step => step is { IsCheck: false })
-            .Select((step, index) => PrintableText.Escape($"{index + 1}. {step}"));
+        var steps = operation.Current is { } current
+            ? operation.Finished.Append(new(current, new()))
+            : operation.Finished;
+        var lines = steps.Where(entry => !entry.Step.IsCheck).SelectMany(DescribeStep);
         return
             operation is { IsRunning: true, Current: null }
             && OperationPlan.For(cluster, operation).FindObstacle() is { } obstacle
             ? lines.Append(PrintableText.Escape($"waiting: {obstacle}"))
             : lines;
+    }
+
+    private static IEnumerable<string> DescribeStep(FinishedStep entry, int index)
+    {
+        yield return PrintableText.Escape($"{index + 1}. {entry.Step}");
+        if (entry.Outcome.Note is { } note)
+        {
+            yield return PrintableText.Escape($"   {note}");
+        }
+
+        if (entry.Outcome.Warning is { } warning)
+        {
+            yield return PrintableText.Escape($"   warning: {warning}") + Quote(entry.Outcome);
+        }
     }
 
     private static CtlException Refuse(OperationRequest request, string cause, StepOutcome? outcome = null) =>
@@ -135,11 +214,16 @@ internal sealed class OperationClient(CtlContext context)
 
             var result = outcome.Pending?.ToString() switch
             {
-                null => $"{step}",
+                null => outcome.Note ?? $"{step}",
                 "" => $"{step.Member} needs no restart",
                 var changes => $"{step.Member} needs a restart for {changes}",
             };
             Print($"  ok       {result}");
+            if (outcome.Warning is { } warning)
+            {
+                Print($"  warning  {warning}");
+            }
+
             operation = OperationTransitions.FinishStep(operation with { Current = step }, outcome);
         }
 
@@ -157,14 +241,21 @@ internal sealed class OperationClient(CtlContext context)
         Print(steps.Count > 0 ? "Steps:" : "Steps: None.");
         foreach (var (index, step) in steps.Index())
         {
-            Print($"  {index + 1}. {step}");
+            Print($"  {plan.FinishedStepCount + index + 1}. {step}");
         }
 
         Print(
-            steps.Exists(step => step.Action is StepAction.Switchover or StepAction.RestartLeader)
+            steps.Exists(step =>
+                step.Action is StepAction.Switchover or StepAction.RestartLeader or StepAction.StopCluster
+            )
                 ? "Interruption of writes: Once, usually for seconds. Clients of a managed PgBouncer only wait."
                 : "Interruption of writes: None."
         );
+        if (steps.Exists(step => step.Action == StepAction.StopCluster))
+        {
+            Print("Interruption of reads: Each replica is stopped, with its queries, until its own step has finished.");
+        }
+
         Print($"Point of no return: {plan.PointOfNoReturn}");
     }
 

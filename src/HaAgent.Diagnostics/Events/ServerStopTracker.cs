@@ -199,7 +199,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             && (isDown || job is { Phase: JobPhase.Stopping } or { Spec: JobSpec.Stop })
         )
         {
-            return new(DescribeJob(view.Self, job.Spec), _jobRule, IsFailure: false, view.At)
+            return new(DescribeJob(view, job.Spec), _jobRule, IsFailure: false, view.At)
             {
                 NotBefore = _poolersPausedAt,
             };
@@ -265,7 +265,8 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         var text = Render(view, reason);
         var isPlanned =
             reason.Id
-            is ReasonId.HandoverConfirmed
+            is ReasonId.Held
+                or ReasonId.HandoverConfirmed
                 or ReasonId.HandoverUnconfirmedAtShutdown
                 or ReasonId.ShutdownReleasingLock
                 or ReasonId.StandbyLeaderSwitchover;
@@ -290,15 +291,17 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         writer.Write(view, EventKinds.LockRelease, text, rule, isWarning: !isPlanned);
     }
 
-    private static string DescribeJob(NodeName self, JobSpec job) =>
+    private static string DescribeJob(NodeView view, JobSpec job) =>
         job switch
         {
-            JobSpec.StopForHandover { ForShutdown: true } => $"the agent on {self} was stopped",
+            _ when view.GetHold() is not null =>
+                $"an operator requested the {view.State.Dcs.Last?.Operations.Last?.Request.Kind.ToString().ToLowerInvariant()}",
+            JobSpec.StopForHandover { ForShutdown: true } => $"the agent on {view.Self} was stopped",
             JobSpec.StopForHandover { IsManualFailover: true } => "an operator requested a failover",
             JobSpec.StopForHandover => "an operator requested a switchover",
-            JobSpec.StopForRestart => $"an operator requested a restart of {self}",
-            JobSpec.Stop { Purpose: JobPurpose.AgentExit } => $"the agent on {self} was stopped",
-            _ => $"the agent on {self} stopped PostgreSQL ({job.Label})",
+            JobSpec.StopForRestart => $"an operator requested a restart of {view.Self}",
+            JobSpec.Stop { Purpose: JobPurpose.AgentExit } => $"the agent on {view.Self} was stopped",
+            _ => $"the agent on {view.Self} stopped PostgreSQL ({job.Label})",
         };
 
     private static string DescribeFence(NodeView view, Reason reason) =>

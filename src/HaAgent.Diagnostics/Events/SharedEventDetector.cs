@@ -127,7 +127,8 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
 
     private void ReportIfLeaderless(NodeView view)
     {
-        if (!_isLeaderlessReported && view.IsLeaderlessForTtl() && !view.IsPaused() && leader.LastKey is { } last)
+        var isPlanned = view.IsPaused() || view.IsCuttingOver();
+        if (!_isLeaderlessReported && view.IsLeaderlessForTtl() && !isPlanned && leader.LastKey is { } last)
         {
             _isLeaderlessReported = true;
             var message = $"no member has taken over from {last.Name} within one ttl; run haagentctl why";

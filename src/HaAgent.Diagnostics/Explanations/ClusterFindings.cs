@@ -319,7 +319,14 @@ public static class ClusterFindings
             );
         }
 
-        if (record.Last is { Failure: not null, Request.Kind: not (OperationKind.Backup or OperationKind.Verify) } last)
+        if (
+            record.Last is
+            {
+                Failure: not null,
+                IsAborted: false,
+                Request.Kind: not (OperationKind.Backup or OperationKind.Verify)
+            } last
+        )
         {
             yield return FindingCatalog.OperationFailed.Warning(
                 last.Describe(),

@@ -143,6 +143,7 @@ internal static class Waits
             GuardFired or KilledProcessesRemain or WaitingForServerExit => new WaitEnd.Action(
                 "the processes are killed, and the lock is released even if they cannot exit"
             ),
+            Held => new WaitEnd.Action("the operation finishes or is rolled back"),
             JobRunning => new WaitEnd.Action("the job finishes, times out or is canceled"),
             RuleFailed => new WaitEnd.Action("the rules are evaluated again"),
 
@@ -165,8 +166,12 @@ internal static class Waits
             StillReceivingWal => UnfencedPrimary,
             NotListedInFailsafe => UnlistedInFailsafe,
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,
-            DirectoryInvalid or DirectoryDamaged or DivergedNeedsReinit or RewindFailed or NewerHistoryKept =>
-                UnusableData,
+            DirectoryInvalid
+            or DirectoryDamaged
+            or DivergedNeedsReinit
+            or RewindFailed
+            or NewerHistoryKept
+            or GenerationMissed => UnusableData,
             _ => null,
         };
 }

@@ -102,6 +102,9 @@ public sealed record ClusterState
     public Timeline HighestTimeline =>
         Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
 
+    /// <summary>The timeline of the last primary, even if it has not written <c>/history</c>.</summary>
+    public Timeline LastPrimaryTimeline => Timeline.Max(ClusterTimeline, Status.Timeline);
+
     public NodeName LeaderName => Leader?.Name ?? NodeName.None;
 
     public bool IsUnlocked => Leader is null;

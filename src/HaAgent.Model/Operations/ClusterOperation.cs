@@ -7,7 +7,7 @@ namespace HaAgent.Model.Operations;
 /// <summary>A procedure that the agents carry out step by step. See docs/adr/0068-cluster-operations.md.</summary>
 /// <param name="Members">The members at the start. A member that joins later takes no part.</param>
 /// <param name="Current">The step in progress, or the one at which the operation has stopped.</param>
-/// <param name="Failure">Null unless the operation has failed.</param>
+/// <param name="Failure">Null unless the operation has failed. If it is still running, it rolls back.</param>
 public sealed record ClusterOperation(
     OperationRequest Request,
     DateTimeOffset StartedAt,
@@ -25,8 +25,38 @@ public sealed record ClusterOperation(
     /// <summary>Null if an operator has started the operation.</summary>
     public ScheduledRun? Schedule { get; init; }
 
+    /// <summary>The <see cref="ClusterGeneration.Number"/> that a cutover would create.</summary>
+    public long Generation { get; init; }
+
+    /// <summary>Whether the operator has requested the rollback.</summary>
+    public bool IsAborted { get; init; }
+
     [JsonIgnore]
     public bool IsRunning => State == OperationState.Running;
+
+    /// <summary>Whether the operation keeps others from starting.</summary>
+    [JsonIgnore]
+    public bool IsOpen => State is OperationState.Running or OperationState.Waiting;
+
+    [JsonIgnore]
+    public bool CanAbort => IsOpen || CanContinue || Failure is not null;
+
+    /// <summary>Whether the operation replaces the data of all members.</summary>
+    [JsonIgnore]
+    public bool IsCutover => Request.Kind is OperationKind.Restore or OperationKind.Upgrade;
+
+    /// <summary>Whether the generation of this operation is in force.</summary>
+    [JsonIgnore]
+    public bool IsCommitted => HasFinished(StepAction.Commit) && !HasFinished(StepAction.RestoreKeys);
+
+    /// <summary>Whether the operation can continue at its current step. Any other must start again.</summary>
+    [JsonIgnore]
+    public bool CanContinue =>
+        State == OperationState.Waiting || (IsCommitted && State is OperationState.Failed or OperationState.Aborted);
+
+    /// <summary>Returns the outcome of the latest step of this kind, or null.</summary>
+    public StepOutcome? GetOutcome(StepAction action) =>
+        Array.FindLast(Finished, finished => finished.Step.Action == action)?.Outcome;
 
     public bool HasFinished(StepAction action) => Finished.Any(finished => finished.Step.Action == action);
 
@@ -39,6 +69,10 @@ public sealed record ClusterOperation(
         PrintableText.Escape(
             State switch
             {
+                OperationState.Running when Failure is not null =>
+                    $"the {Request} is being rolled back: {Failure.Error}",
+                OperationState.RolledBack => $"the {Request} was rolled back: {Failure?.Error}",
+                OperationState.Waiting => $"the {Request} waits for haagentctl operation resume or abort",
                 OperationState.Running when Current is null => $"the {Request} is running",
                 OperationState.Running => $"the {Request} is running: {Current}",
                 OperationState.Succeeded => $"the {Request} has finished",
@@ -50,7 +84,7 @@ public sealed record ClusterOperation(
 }
 
 /// <summary>The body of <c>POST /operation</c>.</summary>
-/// <param name="Member">The member to drain or to return to service.</param>
+/// <param name="Member">The member to drain, to return to service, or on which a cutover creates the data.</param>
 /// <param name="KeepLeader">Whether a rollout restarts the leader instead of switching over.</param>
 /// <param name="DrainSeconds">How long a member fails the health check for reads before it may stop.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
@@ -65,9 +99,23 @@ public sealed record OperationRequest(
     /// <summary>HAProxy's usual <c>inter 3s fall 3</c> takes 9 s.</summary>
     public const int DefaultDrainSeconds = 10;
 
+    public RestoreTarget? Target { get; init; }
+
+    /// <summary>Whether a restore cuts over without waiting for the operator.</summary>
+    public bool SkipInspection { get; init; }
+
+    /// <summary>The major version to upgrade to.</summary>
+    public int Version { get; init; }
+
+    /// <summary>Whether an upgrade may lose the logical slots that <c>pg_upgrade</c> cannot keep.</summary>
+    public bool AllowSlotLoss { get; init; }
+
     public override string ToString() =>
         Kind switch
         {
+            OperationKind.Restore => $"restore to {Target}",
+            OperationKind.Upgrade => $"upgrade to PostgreSQL {Version}",
+            OperationKind.DiscardOld => "removal of the old data",
             OperationKind.Drain => $"drain of {Member}",
             OperationKind.Undrain => $"return of {Member} to service",
             OperationKind.Backup => $"{Type.ToString().ToLowerInvariant()} backup",
@@ -84,6 +132,9 @@ public enum OperationKind
     Undrain,
     Backup,
     Verify,
+    Restore,
+    Upgrade,
+    DiscardOld,
 }
 
 [JsonConverter(typeof(SnakeCaseEnumConverter<OperationState>))]
@@ -93,4 +144,6 @@ public enum OperationState
     Succeeded,
     Failed,
     Aborted,
+    Waiting,
+    RolledBack,
 }

@@ -20,6 +20,14 @@ public sealed record OperationRecord(
 {
     public static readonly OperationRecord None = new(Drained: [], Scheduled: []);
 
+    public ClusterHold? Hold { get; init; }
+
+    /// <summary>Null if no operation has replaced the data.</summary>
+    public ClusterGeneration? Generation { get; init; }
+
+    /// <summary>The members that keep the data from before a restore; null if there are none.</summary>
+    public string[]? OldDataOn { get; init; }
+
     public bool IsDrained(NodeName member) => Drained.Contains(member.Value);
 
     public bool IsRestartingReplica(NodeName member) =>
@@ -29,7 +37,10 @@ public sealed record OperationRecord(
     public IEnumerable<string> Describe()
     {
         var drained = Drained.Select(member => $"{PrintableText.Escape(member)} is drained");
-        return Last is { IsRunning: true } ? drained.Prepend(Last.Describe()) : drained;
+        var results = drained.Concat(
+            (OldDataOn ?? []).Select(member => $"{PrintableText.Escape(member)} keeps the data from before a restore")
+        );
+        return Last is { IsOpen: true } or { CanContinue: true } ? results.Prepend(Last.Describe()) : results;
     }
 }
 

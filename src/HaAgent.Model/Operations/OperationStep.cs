@@ -8,7 +8,12 @@ public sealed record OperationStep(StepAction Action, string Member)
 {
     /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
     [JsonIgnore]
-    public bool IsCheck => Action is StepAction.CheckRestart or StepAction.CheckRepository;
+    public bool IsCheck =>
+        Action
+            is StepAction.CheckRestart
+                or StepAction.CheckRepository
+                or StepAction.CheckTarget
+                or StepAction.CheckUpgrade;
 
     public override string ToString() =>
         Action switch
@@ -22,6 +27,23 @@ public sealed record OperationStep(StepAction Action, string Member)
             StepAction.Backup => $"back up {Member}",
             StepAction.ArchiveWal => $"archive the current WAL of {Member}",
             StepAction.Verify => $"restore into a scratch directory on {Member}, recover, and run the check query",
+            StepAction.CheckTarget => $"check the backups, the archive and the disk space from {Member}",
+            StepAction.CheckUpgrade => $"check the programs, settings, extensions, locales and disk space of {Member}",
+            StepAction.Recover => $"restore and recover on {Member}, next to its data directory",
+            StepAction.Inspect => $"wait while the operator inspects the restored data on {Member}",
+            StepAction.PrepareUpgrade => $"prepare the new version on {Member}",
+            StepAction.StopCluster => "pause the poolers, and stop all servers",
+            StepAction.EndRecovery => $"end the recovery on {Member}",
+            StepAction.RunPgUpgrade => $"run pg_upgrade --link on {Member}",
+            StepAction.Commit => "record the new generation of the cluster",
+            StepAction.StartPrimary => $"start {Member} as the primary, on the new data",
+            StepAction.LinkReplica => $"upgrade {Member} without copying its user data",
+            StepAction.FinishUpgrade => $"upgrade the backup repository, and collect first statistics on {Member}",
+            StepAction.Rebuild => $"rebuild {Member} if it still has the old data, and wait until it streams",
+            StepAction.Analyze => $"remove the files of the old version, and collect all statistics on {Member}",
+            StepAction.Revert => $"remove the new data on {Member}, and keep the old data",
+            StepAction.RestoreKeys => "return to the previous generation of the cluster",
+            StepAction.DiscardOld => $"delete the data from before the restore on {Member}",
             _ => $"wait for {Member} to catch up",
         };
 }
@@ -39,6 +61,23 @@ public enum StepAction
     Backup,
     ArchiveWal,
     Verify,
+    CheckTarget,
+    CheckUpgrade,
+    Recover,
+    Inspect,
+    PrepareUpgrade,
+    StopCluster,
+    EndRecovery,
+    RunPgUpgrade,
+    Commit,
+    StartPrimary,
+    LinkReplica,
+    FinishUpgrade,
+    Rebuild,
+    Analyze,
+    Revert,
+    RestoreKeys,
+    DiscardOld,
 }
 
 public sealed record FinishedStep(OperationStep Step, StepOutcome Outcome);
@@ -52,7 +91,21 @@ public sealed record StepOutcome(
     string? Detail = null,
     PendingChanges? Pending = null,
     ulong Lsn = 0
-);
+)
+{
+    /// <summary>A result for the operator, without secrets.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>What the step has left undone without failing, without secrets.</summary>
+    public string? Warning { get; init; }
+
+    /// <summary>Whether a check has found a backup tool.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool CanBackUp { get; init; }
+
+    /// <summary>The keys for the data that the step has stopped or created.</summary>
+    public GenerationKeys? Keys { get; init; }
+}
 
 /// <param name="LoweredLimits">The parameters that a replica can apply only after the primary has.</param>
 /// <param name="Others">The other parameters, and a newly installed version.</param>
@@ -72,4 +125,6 @@ public sealed record PendingChanges(string[] LoweredLimits, string[] Others)
 public sealed class StepFailedException(string message, string? detail = null) : Exception(message)
 {
     public StepOutcome Outcome => new(Message, detail);
+
+    public StepOutcome ToWarning(string effect) => new(Detail: detail) { Warning = $"{effect}: {Message}" };
 }

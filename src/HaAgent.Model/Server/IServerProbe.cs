@@ -20,6 +20,9 @@ public interface IServerProbe
     /// </summary>
     void RequestProbe();
 
+    /// <summary>Polls the server, and returns a reading of the data directory that began after the call.</summary>
+    Task<DataDirectory> ReadDirectoryAsync();
+
     /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>
     /// <returns>
     /// The reading. Its SQL part is <see cref="SqlReading.Unknown"/> if the server does not respond before the

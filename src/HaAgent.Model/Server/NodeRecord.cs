@@ -33,6 +33,12 @@ public sealed record NodeRecord
     /// </summary>
     public bool HasNewerHistory { get; init; }
 
+    /// <summary>The number of the last cluster generation that this node has joined; 0 if there was none.</summary>
+    public long Generation { get; init; }
+
+    /// <summary>The system identifier from before the last major upgrade; empty if there was none.</summary>
+    public string PreviousSystemIdentifier { get; init; } = "";
+
     /// <summary>The timeline of the last leader that this node knows of.</summary>
     public Timeline ClusterTimeline { get; init; }
 

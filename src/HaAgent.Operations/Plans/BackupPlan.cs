@@ -31,6 +31,7 @@ internal sealed class BackupPlan(ClusterState cluster, ClusterOperation operatio
         return steps.Skip(Operation.Finished.Length);
     }
 
-    protected override string? FindOwnRefusal(HaSettings settings) =>
-        settings.Standby is null ? null : "this is a standby cluster; run the command on its source";
+    public override string? FindObstacle() => base.FindObstacle() ?? FindPatroni();
+
+    protected override string? FindOwnRefusal(HaSettings settings) => settings.Standby is null ? null : StandbyRefusal;
 }

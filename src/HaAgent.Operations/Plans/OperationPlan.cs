@@ -1,12 +1,16 @@
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Operations.Plans;
 
 /// <summary>Derives the checks and the remaining steps of an operation from a DCS snapshot. Pure.</summary>
 public abstract class OperationPlan(ClusterState cluster, ClusterOperation operation)
 {
+    protected const string StandbyRefusal = "this is a standby cluster; run the command on its source";
+
     protected ClusterState Cluster => cluster;
 
     protected ClusterOperation Operation => operation;
@@ -22,11 +26,20 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
             OperationKind.Drain => new DrainPlan(cluster, operation),
             OperationKind.Undrain => new UndrainPlan(cluster, operation),
             OperationKind.Backup or OperationKind.Verify => new BackupPlan(cluster, operation),
+            OperationKind.Restore => new RestorePlan(cluster, operation),
+            OperationKind.Upgrade => new UpgradePlan(cluster, operation),
+            OperationKind.DiscardOld => new DiscardOldPlan(cluster, operation),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
+    /// <summary>Checks do not count.</summary>
+    public int FinishedStepCount => operation.Finished.Count(finished => !finished.Step.IsCheck);
+
     /// <summary>A sentence on what cannot be undone.</summary>
     public abstract string PointOfNoReturn { get; }
+
+    /// <summary>When an obstacle becomes a failure. The default is long enough for a failover or a reboot.</summary>
+    public virtual TimeSpan ObstacleTimeout => TimeSpan.FromMinutes(5);
 
     /// <summary>Returns the steps that remain if the leader stays the same and none fails.</summary>
     public abstract IEnumerable<OperationStep> GetSteps();
@@ -43,6 +56,8 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         {
             { Operations.Last: { IsRunning: true } other } =>
                 $"the {other.Request} is running; wait for it, or run haagentctl operation abort",
+            { Operations.Last: { IsOpen: true } other } => other.Describe(),
+            { Members: [] } => "no agent is running; start the agents",
             _ when cluster.IsUnreadable(DcsRecord.Operation) =>
                 "the DCS key haagent/operation is unreadable; upgrade HaAgent, or delete the key",
             _ when operation.Request.DrainSeconds is < 0 or > MaxDrainSeconds =>
@@ -55,6 +70,21 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
     public virtual IEnumerable<string> FindWarnings(HaSettings settings) => [];
 
     protected virtual string? FindOwnRefusal(HaSettings settings) => null;
+
+    protected static string? DescribeDown(string? member) =>
+        member is null ? null : $"{member} is not running; see haagentctl doctor";
+
+    protected static string DescribeMissingStandby(HaSettings settings) =>
+        settings.Sync.IsStrict ? "commits wait" : "commits are not replicated synchronously";
+
+    protected string? FindMissingMember(HaSettings settings)
+    {
+        var drained = cluster.Operations.Drained.Select(GetSlot);
+        var missing = new ClusterSurvey("", cluster, settings, []).FindMissingMembers().ExceptBy(drained, GetSlot);
+        return DescribeDown(missing.FirstOrDefault());
+
+        static string GetSlot(string name) => new NodeName(name).ToSlotName();
+    }
 
     protected string? FindPause() =>
         cluster.Members.Any(member => member.Pause) ? "the cluster is paused; run haagentctl resume" : null;
@@ -69,7 +99,7 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         replica is { IsRunning: true, Tags: { NoSync: false, NoStream: false, SyncPriority: > 0 } }
         && !Replicas.Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
 
-    private string? FindPatroni() =>
+    protected string? FindPatroni() =>
         GetSteps().FirstOrDefault(step => cluster.FindMember(new(step.Member)) is { RunsHaAgent: false }) is { } found
             ? $"{found.Member} runs Patroni; migrate it to HaAgent first"
             : null;

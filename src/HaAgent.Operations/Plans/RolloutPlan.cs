@@ -1,9 +1,6 @@
-using HaAgent.Core.Node;
-using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 
 namespace HaAgent.Operations.Plans;
 
@@ -25,7 +22,7 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
 
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
-        var effect = settings.Sync.IsStrict ? "commits wait" : "commits are not replicated synchronously";
+        var effect = DescribeMissingStandby(settings);
         if (
             settings.Sync.IsOn
             && Replicas.Where(CanBeSynchronous).ToList() is [var only]
@@ -49,17 +46,7 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
         }
     }
 
-    protected override string? FindOwnRefusal(HaSettings settings)
-    {
-        var drained = Cluster.Operations.Drained.Select(GetSlot);
-        var missing = new ClusterSurvey("", Cluster, settings, []).FindMissingMembers().ExceptBy(drained, GetSlot);
-        return DescribeDown(missing.FirstOrDefault());
-
-        static string GetSlot(string name) => new NodeName(name).ToSlotName();
-    }
-
-    private static string? DescribeDown(string? member) =>
-        member is null ? null : $"{member} is not running; see haagentctl doctor";
+    protected override string? FindOwnRefusal(HaSettings settings) => FindMissingMember(settings);
 
     private IEnumerable<OperationStep> GetRestarts()
     {

@@ -86,6 +86,22 @@ internal sealed class ClusterBootstrapper(
         return null;
     }
 
+    /// <summary>Gives the agent's roles in restored data the passwords that are configured now.</summary>
+    public static async Task UpdateRolesAsync(SqlSession session, PostgresOptions options)
+    {
+        await DisableStatementLoggingAsync(session);
+        await EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", skipIfNoPassword: true);
+        await CreateReplicationAndRewindRolesAsync(session, options);
+    }
+
+    private static async Task DisableStatementLoggingAsync(SqlSession session)
+    {
+        foreach (var setting in PostgresQueries.PasswordSessionSettings)
+        {
+            await session.ExecuteAsync(setting);
+        }
+    }
+
     private static async Task CreateReplicationAndRewindRolesAsync(SqlSession session, PostgresOptions options)
     {
         await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", skipIfNoPassword: false);
@@ -189,11 +205,7 @@ internal sealed class ClusterBootstrapper(
     private async Task RunWithoutStatementLoggingAsync(Func<SqlSession, Task> work, CancellationToken cancellationToken)
     {
         await using var session = await context.ConnectAsync(RoleCreationTimeout, cancellationToken);
-        foreach (var statement in PostgresQueries.PasswordSessionSettings)
-        {
-            await session.ExecuteAsync(statement);
-        }
-
+        await DisableStatementLoggingAsync(session);
         await work(session);
     }
 

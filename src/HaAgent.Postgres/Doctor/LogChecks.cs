@@ -30,10 +30,15 @@ public sealed class LogChecks
         var reading = _context.Readings.Latest;
         var sql = reading.Sql as SqlReading.Answered;
 
+        // The last errors of a server that was shut down are those of its sessions and of its WAL receiver.
+        var isShutDown =
+            reading.Directory
+            is not DataDirectory.Initialized { State: not (ControlState.ShutDown or ControlState.ShutDownInRecovery) };
+
         // The first run reads messages of unknown age, which only the present state can confirm.
         (LogCondition Condition, bool Holds)[] conditions =
         [
-            (LogCondition.ServerDown, sql is null && startError is null),
+            (LogCondition.ServerDown, sql is null && startError is null && !isShutDown),
             (LogCondition.NotStreaming, shouldStream && sql is not { IsStreaming: true }),
             (LogCondition.Once, _files.Count > 0),
             (LogCondition.Repeated, _files.Count > 0),

@@ -145,6 +145,26 @@ internal static class UnixFileSystem
         File.Move(temporary, target, overwrite: true);
     }
 
+    /// <summary>Replaces a path atomically and durably. .NET cannot do that for a link to a directory.</summary>
+    public static void Rename(string source, string target)
+    {
+        if (Libc.rename(source, target) != 0)
+        {
+            throw new IOException($"{target} could not be replaced: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+
+        FsyncDirectory(Path.GetDirectoryName(target)!);
+    }
+
+    /// <summary>Creates a hard link.</summary>
+    public static void Link(string source, string target)
+    {
+        if (Libc.link(source, target) != 0)
+        {
+            throw new IOException($"{target} could not be linked: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
     /// <summary>Whether <paramref name="copy"/> exists and has the content of <paramref name="original"/>.</summary>
     public static bool IsCopy(string original, string copy)
     {

@@ -50,6 +50,7 @@ internal sealed class PostmasterStarter(
             }
 
             await context.PgCtl.EndLastRequestAsync();
+            context.Configuration.RefreshBinDirectory();
             return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

@@ -19,7 +19,9 @@ public static class BackupSchema
     /// <summary>Replaces <c>pgbackrest info</c>.</summary>
     public static readonly Setting<string[]?> List = Section.Optional("list_command", CommandLine);
 
-    /// <summary>Replaces <c>pgbackrest restore</c>. <c>%p</c> is the directory to fill.</summary>
+    /// <summary>
+    /// Replaces <c>pgbackrest restore</c>. <c>%p</c> is the directory to fill, and <c>%l</c> the label.
+    /// </summary>
     public static readonly Setting<string[]?> Restore = Section.Optional("restore_command", CommandLine);
 
     /// <summary>The query of a restore test. It must return a row that does not begin with false or null.</summary>

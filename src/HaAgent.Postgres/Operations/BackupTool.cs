@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
@@ -30,6 +31,13 @@ public sealed partial class BackupTool
 
     public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
 
+    public bool CanCreate => (BackupSchema.Create.Read(_settings) ?? FindPgBackRest()) is not null;
+
+    internal bool UsesPgBackRest => FindPgBackRest() is not null;
+
+    /// <summary>The cluster whose backups are listed; null for that of the data directory.</summary>
+    internal string? SystemIdentifier { get; set; }
+
     public RestoreTest RestoreTest => new(_context, this, _settings);
 
     private string[] PgBackRest =>
@@ -42,10 +50,8 @@ public sealed partial class BackupTool
     public async Task<BackupInfo[]> ListAsync(CancellationToken cancellationToken)
     {
         var custom = BackupSchema.List.Read(_settings);
-        var output = await RunAsync(
-            custom ?? [.. PgBackRest, "--output=json", "--log-level-console=off", "info"],
-            ListTimeout,
-            cancellationToken
+        var output = await (
+            custom is null ? QueryAsync(["info"], cancellationToken) : RunAsync(custom, ListTimeout, cancellationToken)
         );
         var backups = custom is null
             ? ParseInfo(output)
@@ -61,9 +67,11 @@ public sealed partial class BackupTool
     public Task CheckAsync(CancellationToken cancellationToken) =>
         CanList || BackupSchema.Create.Read(_settings) is null ? ListAsync(cancellationToken) : Task.CompletedTask;
 
-    public async Task CreateAsync(BackupType type, CancellationToken cancellationToken)
+    /// <param name="mayExpire">False after a cutover, when the operator may still need the older backups.</param>
+    public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
     {
         var name = type.ToString().ToLowerInvariant();
+        string[] options = mayExpire ? [] : ["--no-expire-auto"];
         var custom = BackupSchema.Create.Read(_settings);
         if (custom is null && await ListAsync(cancellationToken) is [])
         {
@@ -71,24 +79,34 @@ public sealed partial class BackupTool
         }
 
         await RunAsync(
-            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", "backup"],
+            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", .. options, "backup"],
             LongTimeout,
             cancellationToken
         );
     }
 
-    /// <summary>Restores the latest backup. Links and tablespaces are redirected away from the server's own.</summary>
-    internal Task RestoreAsync(string directory, string tablespaces, CancellationToken cancellationToken) =>
+    /// <summary>Restores a backup. Links and tablespaces are redirected away from the server's own.</summary>
+    /// <param name="tablespaces">Directories by OID. Any other tablespace is placed next to the restored data.</param>
+    internal Task RestoreAsync(
+        string directory,
+        BackupInfo backup,
+        Dictionary<string, string> tablespaces,
+        CancellationToken cancellationToken
+    ) =>
         RunAsync(
-            Expand(BackupSchema.Restore.Read(_settings), "%p", directory)
+            Expand(Expand(BackupSchema.Restore.Read(_settings), "%p", directory), "%l", backup.Label)
                 ??
                 [
                     .. PgBackRest,
                     $"--pg1-path={directory}",
-                    $"--tablespace-map-all={tablespaces}",
-                    "--reset-tablespace-map",
+                    $"--set={backup.Label}",
+                    $"--tablespace-map-all={directory}.tablespaces",
+                    .. tablespaces
+                        .Select(entry => $"--tablespace-map={entry.Key}={entry.Value}")
+                        .DefaultIfEmpty("--reset-tablespace-map"),
                     "--reset-link-map",
                     "--no-link-all",
+                    "--target-timeline=current", // The agent chooses the timeline, so pgBackRest need not check it.
                     $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
                     "restore",
                 ],
@@ -96,12 +114,81 @@ public sealed partial class BackupTool
             cancellationToken
         );
 
+    /// <summary>Returns the locations of a backup's tablespaces by OID; none for another tool.</summary>
+    internal async Task<Dictionary<string, string>> ListTablespacesAsync(
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        var json = BackupSchema.Restore.Read(_settings) is null
+            ? await QueryAsync([$"--set={backup.Label}", "info"], cancellationToken)
+            : "[]";
+        return JsonInput
+            .Parse(json)
+            .GetItems()
+            .SelectMany(stanza => stanza.GetItems("backup"))
+            .SelectMany(set => set.GetItems("tablespace"))
+            .ToDictionary(
+                tablespace => $"{tablespace.GetField("oid")}",
+                tablespace => tablespace.GetText("destination") ?? ""
+            );
+    }
+
+    /// <summary>
+    /// Returns the segments from the start of a backup on, with their times; none if that is unknown.
+    /// </summary>
+    internal async Task<List<(string Name, DateTimeOffset ArchivedAt)>> ListWalAsync(
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        if (backup.FirstWalPath is not { } first)
+        {
+            return [];
+        }
+
+        var json = await QueryAsync(
+            ["--recurse", "--filter=/[0-9A-F]{24}-", "repo-ls", Path.GetDirectoryName(first)!],
+            cancellationToken
+        );
+        return
+        [
+            .. from file in JsonInput.Parse(json).GetFields()
+            let name = Path.GetFileName(file.Name).Split('-')[0]
+            where string.CompareOrdinal(name, Path.GetFileName(first)) >= 0
+            select (name, DateTimeOffset.FromUnixTimeSeconds(file.Value.GetInteger("time") ?? 0)),
+        ];
+    }
+
+    /// <summary>Checks that pgBackRest knows the version of a stopped server, with a repository next to it.</summary>
+    internal Task CheckVersionAsync(string directory, CancellationToken cancellationToken) =>
+        RunAsync(
+            [
+                PgBackRest[0],
+                "--no-config",
+                "--no-online",
+                "--stanza=check",
+                "--log-level-file=off",
+                $"--pg1-path={directory}",
+                $"--repo1-path={directory}.repository",
+                $"--lock-path={directory}.lock",
+                "stanza-create",
+            ],
+            ListTimeout,
+            cancellationToken
+        );
+
+    internal Task UpgradeStanzaAsync(CancellationToken cancellationToken) =>
+        RunAsync([.. PgBackRest, "stanza-upgrade"], LongTimeout, cancellationToken);
+
     /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
+    /// <remarks>PostgreSQL would take any exit code up to 125 for the end of the archive.</remarks>
     internal string? GetWalCommand(string directory)
     {
         string[] options = ["--no-archive-async", $"--pg1-path={directory}", "archive-get"];
         return BackupSchema.Restore.Read(_settings) is null
-            ? string.Join(' ', PgBackRest.Concat(options).Select(ShellArguments.Quote)) + " %f %p"
+            ? string.Join(' ', PgBackRest.Concat(options).Select(ShellArguments.Quote))
+                + " %f %p || exit $(($? == 1 ? 1 : 126))"
             : null;
     }
 
@@ -119,18 +206,26 @@ public sealed partial class BackupTool
             return null;
         }
 
-        var systemId = (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        var systemId = SystemIdentifier
+            ?? (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
         return from database in stanza.GetItems("db")
             where systemId is null || $"{database.GetField("system-id")}" == systemId
             from backup in stanza.GetItems("backup")
             where backup.GetInteger("database", "id") == database.GetInteger("id")
             where backup.GetInteger("database", "repo-key") == database.GetInteger("repo-key")
+            let archive = $"archive/{stanza.GetText("name")}/{database.GetText("version")}-{database.GetInteger("id")}"
             select new BackupInfo(
                 backup.GetText("label") ?? "",
                 DateTimeOffset.FromUnixTimeSeconds(backup.GetInteger("timestamp", "stop") ?? 0),
                 backup.GetText("type") ?? "",
-                backup.GetInteger("info", "size") ?? 0
-            );
+                backup.GetInteger("info", "size") ?? 0,
+                backup.GetText("archive", "stop") is { Length: 24 } segment ? Convert.ToUInt32(segment[..8], 16) : 0,
+                Lsn.TryParse(backup.GetText("lsn", "stop"), out var lsn) ? lsn.Value : 0
+            )
+            {
+                FirstWalPath =
+                    stanza.GetItems("repo").Count() == 1 ? $"{archive}/{backup.GetText("archive", "start")}" : null,
+            };
     }
 
     private string[]? FindPgBackRest()
@@ -147,11 +242,19 @@ public sealed partial class BackupTool
             : null;
     }
 
+    private Task<string> QueryAsync(string[] arguments, CancellationToken cancellationToken) =>
+        RunAsync(
+            [.. PgBackRest, "--output=json", "--log-level-console=off", .. arguments],
+            ListTimeout,
+            cancellationToken
+        );
+
     private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var command = new Command(arguments[0], arguments[1..])
         {
             Environment = new Dictionary<string, string> { [MarkerVariable] = _context.DataDirectory },
+            MaxOutputLength = 64 << 20,
         };
         var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
         var cause = result.ExitCode switch

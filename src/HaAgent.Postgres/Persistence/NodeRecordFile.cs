@@ -97,6 +97,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["cluster"] = _cluster,
             ["system_identifier"] = record.SystemIdentifier,
             ["copy_id"] = record.CopyId,
+            ["generation"] = record.Generation,
+            ["previous_system_identifier"] = record.PreviousSystemIdentifier,
             ["timeline"] = record.HighestPosition.Timeline.Value,
             ["lsn"] = record.HighestPosition.Lsn.Value,
             ["unverified"] = record.IsUnverified,
@@ -146,6 +148,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         {
             SystemIdentifier = ParseString(root.GetProperty("system_identifier")),
             CopyId = ParseString(root.GetProperty("copy_id")),
+            Generation = root.GetInteger("generation") ?? 0,
+            PreviousSystemIdentifier = root.GetText("previous_system_identifier") ?? "",
             HighestPosition = new(
                 ParseTimeline(root.GetProperty("timeline")),
                 new(root.GetProperty("lsn").GetUInt64())

@@ -67,7 +67,8 @@ internal static class OrphanedTools
         TimeProvider clock
     ) => KillAsync(pid => IsMarked(pid, dataDirectory, [variable], runMark: null), dataDirectory, clock);
 
-    private static async Task<IReadOnlyList<string>> KillAsync(
+    /// <summary>Like <see cref="KillAllAsync"/>, for the processes that the caller selects by their PID.</summary>
+    public static async Task<IReadOnlyList<string>> KillAsync(
         Func<int, bool> isTool,
         string dataDirectory,
         TimeProvider clock

@@ -47,6 +47,9 @@ public sealed record Command(string Program, IReadOnlyList<string> Arguments)
     /// <summary>Called after the process tree was killed because of a timeout or a cancellation.</summary>
     public Action<KilledProcess>? OnKilled { get; init; }
 
+    /// <summary>How many characters are kept of the end of each output stream.</summary>
+    public int MaxOutputLength { get; init; } = 256 * 1024;
+
     public string Name => Path.GetFileName(Program);
 }
 
@@ -89,8 +92,6 @@ public sealed record KilledProcess(int Pid, Task Exited, string? Problem);
 /// <param name="kill">Replaces SIGKILL in tests, to simulate a process that cannot be killed.</param>
 public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = null)
 {
-    private const int MaxOutputLength = 256 * 1024;
-
     /// <summary>How long to wait for the end of the output, which a daemon may keep open indefinitely.</summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BoundedOutputTimeout = TimeSpan.FromMilliseconds(100);
@@ -148,10 +149,15 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
             return new(ExitCode: null, Output: "", $"{launched.Program} could not be started: {e.Message}");
         }
 
-        var output = ReadTailAsync(command.InheritsOutput ? StreamReader.Null : process.StandardOutput, onLine: null);
+        var output = ReadTailAsync(
+            command.InheritsOutput ? StreamReader.Null : process.StandardOutput,
+            onLine: null,
+            command.MaxOutputLength
+        );
         var error = ReadTailAsync(
             command.InheritsOutput ? StreamReader.Null : process.StandardError,
-            command.OnErrorLine
+            command.OnErrorLine,
+            command.MaxOutputLength
         );
         var exited = process.WaitForExitAsync(CancellationToken.None);
         var exitCode = command.IsBounded
@@ -238,7 +244,7 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
         return null;
     }
 
-    private static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine)
+    private static async Task<string> ReadTailAsync(StreamReader reader, Action<string>? onLine, int maxLength)
     {
         var tail = new StringBuilder();
         var buffer = new char[4096];
@@ -256,9 +262,9 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
                     incompleteLine = lines[^1][Math.Max(0, lines[^1].Length - buffer.Length)..];
                 }
 
-                if (tail.Length > 2 * MaxOutputLength)
+                if (tail.Length > 2 * maxLength)
                 {
-                    tail.Remove(0, tail.Length - MaxOutputLength);
+                    tail.Remove(0, tail.Length - maxLength);
                 }
             }
         }
@@ -267,8 +273,6 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
             // The pipe is closed. Return what was read so far.
         }
 
-        return tail.Length > MaxOutputLength
-            ? tail.ToString(tail.Length - MaxOutputLength, MaxOutputLength)
-            : tail.ToString();
+        return tail.Length > maxLength ? tail.ToString(tail.Length - maxLength, maxLength) : tail.ToString();
     }
 }

@@ -150,7 +150,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         }
         else
         {
-            Remove("its creation failed");
+            Remove("it is incomplete");
         }
 
         ClearRecordedTablespaces();

@@ -46,6 +46,8 @@ internal sealed class ReplicaCreator(
             await new OrphanedDirectories(context, backlog, address).ClearAsync(cancellationToken);
         }
 
+        context.Configuration.RefreshBinDirectory();
+        await context.Binary.GetInfoAsync(cancellationToken);
         var methods = SelectMethods(plan);
         var problems = new List<string>();
         foreach (var method in methods)

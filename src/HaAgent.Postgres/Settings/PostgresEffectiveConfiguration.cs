@@ -46,6 +46,7 @@ public sealed class PostgresEffectiveConfiguration
         "help",
     ];
 
+    private volatile string? _binDirectory;
     private readonly JsonObject _merged;
     private readonly ImmutableSortedDictionary<string, string> _parameters;
 
@@ -159,7 +160,10 @@ public sealed class PostgresEffectiveConfiguration
 
     public ImmutableArray<string> RewindArguments { get; }
 
-    public string BinDirectory => Read(ServerSchema.BinDirectory) ?? "";
+    /// <summary><c>postgresql.bin_dir</c>, or the directory that a major upgrade has put in its place.</summary>
+    public string BinDirectory => _binDirectory ??= UpgradedPrograms.FindDirectory();
+
+    internal UpgradedPrograms UpgradedPrograms => new(Local, Read(ServerSchema.BinDirectory) ?? "");
 
     public string Database => Read(ServerSchema.Database);
 
@@ -253,12 +257,14 @@ public sealed class PostgresEffectiveConfiguration
     /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
     /// Returns only the file name if the executable is not found on <c>$PATH</c>.
     /// </summary>
-    public string GetToolPath(string name)
+    /// <param name="binDirectory">Replaces <see cref="BinDirectory"/>.</param>
+    public string GetToolPath(string name, string? binDirectory = null)
     {
+        binDirectory ??= BinDirectory;
         var file = ServerSchema.BinName.ReadOrDefault(new(_merged[ServerSchema.BinNames.Key]), name) ?? name;
-        if (BinDirectory.Length > 0)
+        if (binDirectory.Length > 0)
         {
-            return Path.Combine(BinDirectory, file);
+            return Path.Combine(binDirectory, file);
         }
 
         foreach (
@@ -277,6 +283,9 @@ public sealed class PostgresEffectiveConfiguration
 
         return file;
     }
+
+    /// <summary>Call this when the version of the data may have changed. Blocks on the disk.</summary>
+    internal void RefreshBinDirectory() => _binDirectory = UpgradedPrograms.FindDirectory();
 
     private void WarnAboutSocketDirectories(List<string> warnings)
     {

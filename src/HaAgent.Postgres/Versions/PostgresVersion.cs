@@ -108,6 +108,15 @@ internal enum PostgresCapability
 
     /// <summary><c>CHECKPOINT</c> has the option <c>FLUSH_UNLOGGED</c>.</summary>
     FlushUnlogged,
+
+    /// <summary>initdb enables data checksums unless it gets <c>--no-data-checksums</c>.</summary>
+    ChecksumsByDefault,
+
+    /// <summary>pg_upgrade keeps the logical slots and the state of the subscriptions of this old version.</summary>
+    UpgradableLogicalReplication,
+
+    /// <summary>pg_upgrade transfers the planner statistics to this new version.</summary>
+    UpgradedStatistics,
 }
 
 /// <summary>
@@ -132,5 +141,8 @@ internal static class CapabilityTable
         (PostgresCapability.LoginTriggers, 17, NoUpperBound),
         (PostgresCapability.PrimarySessionAttribute, 14, NoUpperBound),
         (PostgresCapability.FlushUnlogged, 19, NoUpperBound),
+        (PostgresCapability.ChecksumsByDefault, 18, NoUpperBound),
+        (PostgresCapability.UpgradableLogicalReplication, 17, NoUpperBound),
+        (PostgresCapability.UpgradedStatistics, 18, NoUpperBound),
     ];
 }

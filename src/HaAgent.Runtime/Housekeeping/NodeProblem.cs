@@ -4,6 +4,7 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.Rules.Server;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.Rules.WriteFaults;
 using HaAgent.Core.State.Repair;
@@ -30,6 +31,22 @@ internal static class NodeProblem
     public static ImmutableArray<Finding> Find(NodeView view)
     {
         var commands = new AdviceCommands(view.Scope, view.Self);
+        if (view.GetHold() is not null)
+        {
+            // Without a leader, the operation must be resumed instead.
+            var missed =
+                !view.IsCuttingOver() && view.Cluster is not { IsUnlocked: true, Operations.Last.CanContinue: true }
+                    ? Report(view, DataUnusable, ReasonId.GenerationMissed, view.Self)
+                    : null;
+            return
+            [
+                .. FindAgentProblems(view, commands)
+                    .Prepend(missed)
+                    .OfType<Finding>()
+                    .Select(finding => finding.From(view.Self)),
+            ];
+        }
+
         IEnumerable<Finding?> findings =
         [
             FindDataSafetyProblem(view)
@@ -92,7 +109,7 @@ internal static class NodeProblem
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
         }
 
-        if (view.Postgres.UnarchivedWalFiles is > 0 and var count)
+        if (view.Postgres.UnarchivedWalFiles is > 0 and var count && !view.IsCuttingOver())
         {
             yield return ArchiveIncomplete.Critical(
                 $"{count} WAL file(s) from its time as primary are not archived yet",
@@ -353,7 +370,8 @@ internal static class NodeProblem
             return ReportSenders(CommitsBlocked, $"the synchronous standby {stalled} confirms no WAL");
         }
 
-        if (SyncPolicy.AreCommitsBlocked(view) == true)
+        // A cutover has announced that commits wait for the first replica.
+        if (SyncPolicy.AreCommitsBlocked(view) == true && !view.IsCuttingOver())
         {
             const string Cause =
                 "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";

@@ -174,7 +174,7 @@ internal sealed class Cycle(
     {
         settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
         settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
-        settings = MemberSteps.AddTags(settings, loop.Node.State.Dcs.Last, dependencies.Identity.Name);
+        settings = MemberSteps.AdjustSettings(settings, loop.Node.State.Dcs.Last, dependencies.Identity.Name);
         return
             !settings.Tags.NoFailover
             && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null

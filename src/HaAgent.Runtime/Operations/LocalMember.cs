@@ -1,4 +1,5 @@
 using HaAgent.Core.State.Requests;
+using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
@@ -21,7 +22,7 @@ public sealed class LocalMember(
     TimeProvider clock
 )
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DelayedReplicaWait = TimeSpan.FromSeconds(5);
@@ -70,7 +71,8 @@ public sealed class LocalMember(
                 return;
             }
 
-            if (sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + Timeout > deadline)
+            var isCopying = Status.View?.Job?.Spec is JobSpec.Discard or JobSpec.BaseBackup;
+            if (isCopying || sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + Timeout > deadline)
             {
                 (replayed, deadline) = (sql?.Replayed ?? replayed, Now + Timeout);
             }
@@ -108,8 +110,12 @@ public sealed class LocalMember(
     internal async Task<SqlReading.Answered?> ProbeAsync(CancellationToken cancellationToken) =>
         (await server.ProbeAsync(Now + QueryTimeout, cancellationToken)).Sql as SqlReading.Answered;
 
+    /// <summary>Reads the data directory again, so that the HA loop sees a change too.</summary>
+    internal Task<DataDirectory> ReadDirectoryAsync(CancellationToken cancellationToken) =>
+        server.ReadDirectoryAsync().WaitAsync(cancellationToken);
+
     /// <param name="failure">What is wrong if the condition never holds.</param>
-    internal async Task<NodeStatus> WaitAsync(
+    public async Task<NodeStatus> WaitAsync(
         string failure,
         Func<NodeStatus, bool> condition,
         CancellationToken cancellationToken

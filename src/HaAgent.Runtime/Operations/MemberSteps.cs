@@ -47,7 +47,8 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
     }
 
     /// <summary>Adds the tags that take a member out of service. Patroni members understand them too.</summary>
-    internal static HaSettings AddTags(HaSettings settings, ClusterState? cluster, NodeName self) =>
+    /// <remarks>After an upgrade, synchronous commits also wait for the first replica, which takes seconds.</remarks>
+    internal static HaSettings AdjustSettings(HaSettings settings, ClusterState? cluster, NodeName self) =>
         cluster?.Operations switch
         {
             { } record when record.IsDrained(self) => settings with
@@ -58,8 +59,19 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
             {
                 Tags = settings.Tags.WithNoLoadBalance(),
             },
+            { Last: { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true } upgrade }
+                when !upgrade.HasFinished(StepAction.FinishUpgrade) && AwaitsStandby(cluster, upgrade) => settings with
+            {
+                Sync = settings.Sync with { IsStrict = true },
+            },
             _ => settings,
         };
+
+    private static bool AwaitsStandby(ClusterState cluster, ClusterOperation upgrade) =>
+        upgrade.GetOutcome(StepAction.LinkReplica)?.Warning is null
+        && cluster.Members.Any(other =>
+            other.Name != cluster.LeaderName && other.Tags is { NoSync: false, NoStream: false, SyncPriority: > 0 }
+        );
 
     private async Task<StepOutcome?> ApplyChangesAsync(ClusterOperation operation, CancellationToken cancellationToken)
     {

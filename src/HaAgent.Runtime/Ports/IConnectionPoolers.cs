@@ -17,7 +17,7 @@ public interface IConnectionPoolers
     /// <summary>
     /// Makes the poolers hold new transactions, and waits a limited time for the open ones. Poolers that do not respond
     /// are skipped. The poolers are resumed without a further call, when a primary accepts writes after the current job
-    /// has ended, and in less than <c>ttl</c> in any case.
+    /// has ended, and otherwise in less than <c>ttl</c>, or after ten minutes of a cutover.
     /// </summary>
     /// <param name="isAgentExiting">Whether the primary stops because the agent exits. The result is then null.</param>
     /// <returns>A message if open transactions forbid the shutdown; otherwise null.</returns>

@@ -35,7 +35,7 @@ internal sealed class SyncWarnings(ILogger logger)
         if (SyncPolicy.AreCommitsBlocked(view) is { } isBlocked && isBlocked != _areCommitsBlocked)
         {
             _areCommitsBlocked = isBlocked;
-            if (isBlocked)
+            if (isBlocked && !view.IsCuttingOver())
             {
                 SyncLog.CommitsDelayed(logger);
             }
@@ -137,7 +137,7 @@ internal sealed class SyncWarnings(ILogger logger)
 
     private void CheckExternalEdits(NodeView view)
     {
-        var isSyncLeader = view.Settings.Sync.IsOn && view.HasLease() && view.HasLeaderKey();
+        var isSyncLeader = view.Settings.Sync.IsOn && view.HoldsLock() && view.GetHold() is null;
         var current =
             isSyncLeader && view.State.Dcs.Rollback is null && view.Cluster is { } cluster
                 ? Describe(cluster.Sync)

@@ -21,8 +21,9 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
     {
         var requests = routes.MapGroup("").WithMetadata(new EndpointInput("""{"kind":"rollout"}"""));
         requests.MapPost("/operation", StartAsync).DescribeJson("Start an operation", 409, 412);
-        requests.MapPost("/check-operation", CheckAsync).DescribeJson("Run this member's check for an operation");
+        requests.MapPost("/check-operation", CheckAsync).DescribeJson("Run this member's check for an operation", 412);
         routes.MapPost("/list-backups", ListBackupsAsync).DescribeJson("The backups in the repository", 502);
+        routes.MapPost("/resume-operation", ResumeAsync).DescribeJson("Continue a restore or an upgrade", 404, 409);
         routes.MapDelete("/operation", AbortAsync).DescribeJson("Abort the operation", 404, 409);
     }
 
@@ -38,24 +39,42 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
     private async Task<HttpReply> AbortAsync(HttpRequest request)
     {
         var cluster = await AuthorizeAndReadAsync(request);
-        if (cluster.Operations.Last is not { State: OperationState.Running or OperationState.Failed } operation)
+        if (cluster.Operations.Last is not { CanAbort: true } operation)
         {
             return HttpReply.Text(404, "No operation is running or has failed");
         }
 
-        var aborted = operation with { State = OperationState.Aborted, Failure = null, Origin = request.GetOrigin() };
-        return await WriteAsync(request, cluster, aborted);
+        var aborted = OperationTransitions.Abort(cluster, operation);
+        return await WriteAsync(request, cluster, aborted with { Origin = request.GetOrigin() });
+    }
+
+    private async Task<HttpReply> ResumeAsync(HttpRequest request)
+    {
+        var cluster = await AuthorizeAndReadAsync(request);
+        return cluster.Operations.Last is { CanContinue: true } operation
+            ? await WriteAsync(
+                request,
+                cluster,
+                OperationTransitions.Continue(operation) with
+                {
+                    Origin = request.GetOrigin(),
+                }
+            )
+            : HttpReply.Text(404, "No operation can be continued");
     }
 
     private async Task<HttpReply> CheckAsync(HttpRequest request)
     {
         var cluster = await AuthorizeAndReadAsync(request);
         var operation = Parse(request, cluster);
-        var check = OperationPlan
-            .For(cluster, operation)
-            .GetSteps()
-            .FirstOrDefault(step => step.IsCheck && step.Member == agent.Identity.Name.Value);
-        var outcome = await service.Runner.ExecuteAsync(operation with { Current = check }, request.GetStoppingToken());
+        var plan = OperationPlan.For(cluster, operation);
+        if (plan.FindRefusal(agent.Settings.Current) is { } refusal)
+        {
+            return HttpReply.Text(412, PrintableText.Escape(refusal));
+        }
+
+        var check = plan.GetSteps().FirstOrDefault(step => step.IsCheck && step.Member == agent.Identity.Name.Value);
+        var outcome = await service.CheckAsync(operation with { Current = check }, request.GetStoppingToken());
         return HttpReply.Json(
             200,
             JsonSerializer.SerializeToUtf8Bytes(outcome ?? new(), OperationJson.Default.StepOutcome)

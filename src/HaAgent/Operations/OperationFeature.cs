@@ -13,7 +13,7 @@ namespace HaAgent.Operations;
 /// <summary>Rollouts and other operations of the whole cluster; see docs/operate/runbooks.md.</summary>
 internal sealed class OperationFeature : IAgentFeature
 {
-    public IEnumerable<SettingSection> Sections => [BackupSchema.Section];
+    public IEnumerable<SettingSection> Sections => [BackupSchema.Section, UpgradeSchema.Section];
 
     public void AddServices(IServiceCollection services, FeatureContext agent)
     {

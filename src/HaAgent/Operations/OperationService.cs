@@ -9,6 +9,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Operations.Plans;
 using HaAgent.Postgres.Operations;
 using HaAgent.ProcessOptions;
+using HaAgent.Rest.PeerClient;
 using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
@@ -28,15 +29,20 @@ internal sealed partial class OperationService : BackgroundService
     private readonly LocalMember _member;
     private readonly BackupSchedule _schedule = new();
     private readonly ILogger _logger;
+    private readonly HttpPeerClient _peers;
+
+    /// <summary>Keeps a dry run and the cleanup from using the same scratch directory at once.</summary>
+    private readonly SemaphoreSlim _scratch = new(1);
     private volatile TaskCompletionSource _wake = new();
 
-    public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks)
+    public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks, HttpPeerClient peers)
     {
+        _peers = peers;
         _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
         (_agent, _checks, Options) = (agent, checks, agent.Options);
         _steps = new MemberSteps(_member, agent.Postgres.Restarts);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
-        Runner = new OperationRunner(agent.Identity.Name, agent.Dcs, ExecuteStepAsync, agent.Clock);
+        Runner = new OperationRunner(agent.Identity.Name, agent.Dcs, ExecuteStepAsync, CleanUpAsync, agent.Clock);
         Runner.Written += Report;
         agent.Status.Published += OnPublished;
     }
@@ -47,6 +53,29 @@ internal sealed partial class OperationService : BackgroundService
     public AgentOptions Options { get; set; }
 
     public BackupTool Backups => _agent.Postgres.GetBackupTool(Options.Local.Root);
+
+    private LocalCutovers Cutovers => _agent.Postgres.GetCutovers(Options.Local.Root);
+
+    /// <summary>Executes the current step, which must be a check, for a dry run.</summary>
+    public async Task<StepOutcome?> CheckAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    {
+        await _scratch.WaitAsync(cancellationToken);
+        try
+        {
+            // No real operation has this number.
+            return await Task.Run(() => Runner.ExecuteAsync(operation with { Generation = 1 }, cancellationToken));
+        }
+        finally
+        {
+            _scratch.Release();
+        }
+    }
+
+    public override void Dispose()
+    {
+        _scratch.Dispose();
+        base.Dispose();
+    }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -61,10 +90,10 @@ internal sealed partial class OperationService : BackgroundService
                 await _wake
                     .Task.WaitAsync(ScheduleInterval, _agent.Clock, stoppingToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (_agent.Status.Latest is { Cluster: { } cluster, IsDcsRolledBack: false })
+                if (_agent.Status.Latest is { Cluster: { } cluster } status)
                 {
                     await StartScheduledAsync(cluster, stoppingToken);
-                    await Runner.RunAsync(stoppingToken);
+                    await Runner.RunAsync(cluster, status.IsDcsRolledBack, stoppingToken);
                 }
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
@@ -78,12 +107,26 @@ internal sealed partial class OperationService : BackgroundService
         }
     }
 
+    private async Task CleanUpAsync(ClusterOperation? last)
+    {
+        await _scratch.WaitAsync();
+        try
+        {
+            await Cutovers.CleanUpAsync(last);
+            _agent.Postgres.RequestProbe();
+        }
+        finally
+        {
+            _scratch.Release();
+        }
+    }
+
     private async Task StartScheduledAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
         var due = _schedule.FindDue(cluster, _agent.Settings.Dynamic, _agent.Clock.GetUtcNow());
         if (
             due is not null
-            && _member.IsLeader
+            && _member is { IsLeader: true, Status: { IsPaused: false, IsDcsRolledBack: false } }
             && OperationPlan.For(cluster, due).FindRefusal(_agent.Settings.Current) is null
         )
         {
@@ -108,8 +151,15 @@ internal sealed partial class OperationService : BackgroundService
                 await Backups.CheckAsync(cancellationToken);
                 return new();
             case StepAction.Backup:
+                // pgBackRest refuses the links that stand in for such files.
+                await _member.WaitAsync(
+                    "WAL from before the promotion is not archived",
+                    status => status.Postgres.UnarchivedWalFiles == 0,
+                    cancellationToken
+                );
                 return await _member.RunAsPrimaryAsync(
-                    () => Backups.CreateAsync(operation.Request.Type, cancellationToken),
+                    () =>
+                        Backups.CreateAsync(operation.Request.Type, mayExpire: !operation.IsCutover, cancellationToken),
                     cancellationToken
                 );
             case StepAction.ArchiveWal:
@@ -122,6 +172,19 @@ internal sealed partial class OperationService : BackgroundService
                 await _member.CatchUpAsync(operation, cancellationToken);
                 await Backups.RestoreTest.RunAsync(restorePoint, cancellationToken);
                 return new();
+            case StepAction.DiscardOld:
+                await Cutovers.DiscardOldAsync();
+                return new();
+            case not null when operation.IsCutover:
+                var steps = new CutoverSteps(
+                    operation,
+                    _member,
+                    Cutovers.Open(operation),
+                    _agent.Dcs,
+                    _peers,
+                    _agent.Clock
+                );
+                return await steps.ExecuteAsync(cancellationToken);
             default:
                 return await _steps.ExecuteAsync(operation, cancellationToken);
         }
@@ -139,7 +202,7 @@ internal sealed partial class OperationService : BackgroundService
 
     private void OnPublished(NodeStatus status)
     {
-        if (status is { Cluster.Operations.Last.IsRunning: true, IsDcsRolledBack: false })
+        if (status.Cluster is { } cluster && Runner.HasWork(cluster))
         {
             _wake.TrySetResult();
         }
@@ -152,7 +215,11 @@ internal sealed partial class OperationService : BackgroundService
             return;
         }
 
-        var (now, message, hasFailed) = (_agent.Clock.GetUtcNow(), operation.Describe(), operation.Failure is not null);
+        var (now, message, hasFailed) = (
+            _agent.Clock.GetUtcNow(),
+            operation.Describe(),
+            operation is { Failure: not null, IsAborted: false }
+        );
         LogProgress(_logger, hasFailed ? LogLevel.Error : LogLevel.Information, message);
         if (operation.Failure?.Detail is { } detail)
         {

@@ -44,6 +44,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public void RequestProbe() { }
 
+    public Task<DataDirectory> ReadDirectoryAsync() => Task.FromResult(Latest.Directory);
+
     /// <summary>Whether applying a configuration never completes.</summary>
     public bool HangsOnApply { get; init; }
 

@@ -1,133 +1,289 @@
-using HaAgent.Model.Formats;
+using HaAgent.Core.Reasons;
 using HaAgent.Model.Operations;
-using HaAgent.Model.Server;
 using HaAgent.Simulation.Cluster;
-using HaAgent.Simulation.Kernel;
-using HaAgent.Simulation.Running;
+using static HaAgent.Model.Operations.OperationKind;
+using static HaAgent.Model.Operations.OperationState;
 
 namespace HaAgent.Simulation.Tests.Operations;
 
-/// <summary>Kills the executing agent or its host in each step, while the invariants are checked.</summary>
+/// <summary>
+/// Injects faults in each step of the operations, on etcd and Consul, with and without synchronous mode.
+/// </summary>
 [Trait("Tier", "Slow")]
 public class OperationFaultTests
 {
-    private const int RolloutSteps = 6;
-    private const int DrainSteps = 2;
+    private const int Configurations = 4;
+    private static readonly double[] Offsets = [0, 0.015, 0.25, 0.9, 2];
 
-    public static MatrixTheoryData<OperationKind, bool, bool> Cases =>
-        new([OperationKind.Rollout, OperationKind.Drain], [false, true], [false, true]);
+    public enum Fault
+    {
+        KillAgent,
+        RebootHost,
+        LoseHost,
+        DcsOutage,
+        Abort,
+        FailStep,
+    }
+
+    public static TheoryData<OperationKind> Cutovers => [Restore, Upgrade];
+
+    public static TheoryData<Fault> Faults => [.. Enum.GetValues<Fault>()];
+
+    public static MatrixTheoryData<OperationKind, Fault> CutoverFaults =>
+        new([Restore, Upgrade], Enum.GetValues<Fault>());
+
+    public static MatrixTheoryData<OperationKind, Fault> OtherFaults =>
+        new([Rollout, Drain, Backup, Verify], [Fault.KillAgent, Fault.LoseHost]);
 
     [Theory]
-    [MemberData(nameof(Cases))]
-    public void Finishes_WhenItsExecutorIsKilled(OperationKind kind, bool killsHost, bool hasConsul)
-    {
-        var faults =
-            from step in Enumerable.Range(0, kind == OperationKind.Rollout ? RolloutSteps : DrainSteps)
-            from seconds in new[] { 0, 0.4, 1.5, 2.5 }
-            select (Step: step, Seconds: seconds);
-        Assert.All(faults, (fault, seed) =>
-        {
-            var run = new OperationRun((ulong)seed, new ClusterPlan { SyncMode = "on", HasConsul = hasConsul });
-            var leader = run.Start(kind);
-            run.KillExecutor(fault.Step, TimeSpan.FromSeconds(fault.Seconds), killsHost);
-            run.Finish();
-            if (kind == OperationKind.Rollout)
+    [MemberData(nameof(OtherFaults))]
+    public void Finishes_WhenItsExecutorIsKilled(OperationKind kind, Fault fault) =>
+        AtEachStep(
+            run =>
             {
-                Assert.All(run.Cluster.Nodes, node => Assert.NotEqual(node.OutdatedPid, GetPid(node)));
-                return;
+                run.Cluster.Nodes.ToList().ForEach(node => node.OutdatedPid = node.Server.Instance!.Pid);
+                run.Start(kind);
+            },
+            (run, executor) =>
+            {
+                Inject(run, executor, fault);
+                run.Finish(Succeeded);
+                if (kind == Rollout)
+                {
+                    Assert.All(run.Cluster.Nodes, node => Assert.NotEqual(node.OutdatedPid, node.Server.Instance!.Pid));
+                }
+                else if (kind == Drain)
+                {
+                    var status = run.Cluster.Find(run.Operation.Request.Member!)!.Agent!.StatusCache.Latest!;
+                    Assert.True(status.Settings.Tags is { NoFailover: true, NoLoadBalance: true });
+                    Assert.NotEqual(status.Name.Value, run.Cluster.Leader);
+                    Assert.DoesNotContain(status.Name.Value, status.Cluster!.Sync.Voters);
+                }
             }
+        );
 
-            var status = leader.Agent!.StatusCache.Latest!;
-            Assert.True(status.Settings.Tags is { NoFailover: true, NoLoadBalance: true });
-            Assert.NotEqual(leader.Name, run.Cluster.Leader);
-            Assert.DoesNotContain(leader.Name, status.Cluster!.Sync.Voters);
+    [Theory]
+    [MemberData(nameof(CutoverFaults))]
+    public void Cutover_SucceedsOrRollsBack(OperationKind kind, Fault fault) =>
+        AtEachStep(
+            run => run.Start(kind),
+            (run, executor) =>
+            {
+                var mustSucceed = run.Operation.IsCommitted && fault != Fault.FailStep;
+                Inject(run, executor, fault);
+                run.Finish(mustSucceed ? [Succeeded] : [Succeeded, RolledBack]);
+            }
+        );
+
+    [Theory]
+    [MemberData(nameof(CutoverFaults))]
+    public void CutoverRollsBack_WhenTheCommitFails(OperationKind kind, Fault fault) =>
+        AtEachStep(
+            run =>
+            {
+                run.Start(kind);
+                run.RunTo(StepAction.Commit).Cutovers.FailsNext = true;
+                run.RunTo(StepAction.Revert);
+            },
+            (run, executor) =>
+            {
+                Inject(run, executor, fault);
+                run.Finish(RolledBack);
+            }
+        );
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    public void UpgradeRollsBack_WhenTheNewPrimaryCannotStart(Fault fault) =>
+        AtEachStep(
+            run =>
+            {
+                run.Start(Upgrade);
+                var primary = run.RunTo(StepAction.Commit).Server;
+                primary.Changed += () => primary.Faults.CannotStart = primary.Directory.Branch?.Generation > 0;
+                run.RunTo(StepAction.Revert);
+            },
+            (run, executor) =>
+            {
+                Inject(run, executor, fault);
+                run.Finish(RolledBack);
+            }
+        );
+
+    [Theory]
+    [InlineData(Fault.KillAgent)]
+    [InlineData(Fault.LoseHost)]
+    public void Restore_NeedsNoRunningServer(Fault fault) =>
+        AtEachStep(
+            run =>
+            {
+                foreach (var node in run.Cluster.Nodes)
+                {
+                    node.Server.KillAllProcesses();
+                    node.Server.Directory.IsPartiallyRewound = true;
+                    if (node.Server.Random.NextBool(0.6))
+                    {
+                        node.LoseDirectory();
+                    }
+                }
+
+                run.RunFor(30);
+                run.Start(Restore);
+            },
+            (run, executor) =>
+            {
+                Inject(run, executor, fault);
+                run.RunUntil(() => !run.Operation.IsOpen);
+                if (run.Operation.State == RolledBack)
+                {
+                    run.RunFor(5);
+                    run.Start(Restore);
+                }
+
+                run.Finish(Succeeded);
+            }
+        );
+
+    [Theory]
+    [MemberData(nameof(Cutovers))]
+    public void RestoredDcs_DoesNotStopOrRevertTheCluster(OperationKind kind) =>
+        AtEachStep(
+            run => run.Start(kind),
+            (run, _) =>
+            {
+                var snapshot = run.Cluster.Etcd.Keyspace.TakeSnapshot();
+                run.Finish(Succeeded);
+                if (run.Commits.Count % 3 == 0)
+                {
+                    run.SwitchOver();
+                }
+
+                var primary = run.Cluster.LeaderNode!.Server.Instance!;
+                run.Cluster.Etcd.Faults.Restore(snapshot, keepsClusterId: run.Commits.Count % 2 == 0);
+                run.RunFor(40);
+                Assert.True(primary.IsAlive, "The primary was stopped.");
+                Inject(run, run.Cluster.LeaderNode!, Fault.LoseHost);
+                Assert.NotNull(run.Cluster.Leader);
+                run.Finish(Aborted, Succeeded);
+            }
+        );
+
+    [Theory]
+    [MemberData(nameof(Cutovers))]
+    public void MemberThatMissedTheCutover_StaysStoppedUntilReinit(OperationKind kind) =>
+        InEachConfiguration(run =>
+        {
+            run.Start(kind);
+            var primary = run.RunTo(kind == Restore ? StepAction.EndRecovery : StepAction.RunPgUpgrade);
+            var absent = run.Cluster.Nodes.First(node => node != primary && node != run.Cluster.LeaderNode);
+            var others = run.Cluster.Nodes.Except([absent]).ToList();
+            run.PowerOff(absent);
+            run.RunUntil(() => run.Operation.HasFinished(StepAction.Backup));
+            run.RunUntil(() => !run.Operation.IsOpen);
+            others.ForEach(run.PowerOff);
+            run.Cluster.PowerOn(absent);
+            run.RunFor(150);
+            Assert.Equal(
+                (ReasonId.GenerationMissed, false, null),
+                (absent.LastReason, absent.Server.HasProcesses, run.Cluster.Leader)
+            );
+            others.ForEach(run.Cluster.PowerOn);
+            run.RunFor(60);
+            run.Reinitialize(absent);
+            run.Finish(Failed);
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(0.25)]
+    [InlineData(10)]
+    public void UpgradeReturnsToTheReplicas_WhenAbortedWithoutItsPrimary(double seconds) =>
+        InEachConfiguration(run =>
+        {
+            run.Start(Upgrade);
+            var primary = run.RunTo(StepAction.StartPrimary);
+            var lossAt = run.Cluster.World.Time.Now + TimeSpan.FromSeconds(seconds);
+            run.RunUntil(() =>
+                run.Cluster.World.Time.Now >= lossAt || run.Operation.HasFinished(StepAction.StartPrimary)
+            );
+            run.PowerOff(primary);
+            run.RunFor(400);
+            Assert.Null(run.Cluster.Leader);
+            run.Abort();
+            run.RunUntil(() => run.Cluster.LeaderNode is { Server.IsWritable: true });
+
+            // The operator has accepted the loss of asynchronous commits, and replaces the host.
+            run.Commits.RemoveAll(ack => !run.IsSynchronous && ack.Branch.Generation > 0);
+            primary.LoseDirectory();
+            run.Cluster.PowerOn(primary);
+            run.Finish(RolledBack);
+        });
+
+    [Fact]
+    public void Cutover_CanFollowAnother() =>
+        InEachConfiguration(run =>
+        {
+            foreach (var kind in new[] { Restore, Restore, Upgrade, Upgrade, Restore })
+            {
+                run.Start(kind);
+                run.RunTo(StepAction.Commit).Cutovers.FailsNext = true;
+                run.Finish(RolledBack);
+                run.Start(kind);
+                run.Finish(Succeeded);
+            }
+        });
+
+    private static void Inject(SimulatedOperation run, SimNode executor, Fault fault)
+    {
+        run.Cluster.World.Log.Write("fault", $"{fault} on {executor}");
+        switch (fault)
+        {
+            case Fault.KillAgent:
+                executor.KillAgent(stayDown: false);
+                break;
+            case Fault.RebootHost or Fault.LoseHost:
+                run.PowerOff(executor);
+                run.RunFor(fault == Fault.RebootHost ? 5 : 45);
+                run.Cluster.PowerOn(executor);
+                break;
+            case Fault.DcsOutage:
+                run.Cluster.Etcd.Members.ToList().ForEach(member => member.Kill());
+                run.RunFor(45);
+                run.Cluster.Etcd.Members.ToList().ForEach(run.Cluster.StartEtcd);
+                break;
+            case Fault.Abort:
+                run.Abort();
+                run.Resume();
+                break;
+            case Fault.FailStep:
+                executor.Cutovers.FailsNext = true;
+                run.Resume();
+                break;
+        }
+    }
+
+    /// <summary>Runs the test at several offsets into each step that follows the preparation.</summary>
+    private static void AtEachStep(Action<SimulatedOperation> prepare, Action<SimulatedOperation, SimNode> test)
+    {
+        var trial = new SimulatedOperation(seed: 0);
+        prepare(trial);
+        var first = trial.Operation.Finished.Length;
+        trial.Finish(Succeeded, RolledBack);
+        var cases =
+            from step in Enumerable.Range(first, trial.Operation.Finished.Length - first)
+            from repetition in Enumerable.Range(0, SimulationLimits.RunsPerStep)
+            select (Step: step, trial.Operation.Finished[step].Step.Action);
+        Assert.All(cases, (at, seed) =>
+        {
+            var run = new SimulatedOperation(seed);
+            prepare(run);
+            run.RunUntil(() => run.Operation.Current is not null && run.Operation.Finished.Length >= at.Step);
+            var executor = run.Executor;
+            run.RunFor(Offsets[seed % Offsets.Length]);
+            test(run, executor);
         });
     }
 
-    private static int? GetPid(SimNode node) =>
-        (node.Agent?.StatusCache.Latest?.Postgres.Process as ServerProcess.Running)?.Pid;
-
-    private sealed class OperationRun
-    {
-        private readonly InvariantMonitor _monitor;
-
-        public OperationRun(ulong seed, ClusterPlan plan)
-        {
-            Cluster = new(new SimWorld(seed), plan);
-            _monitor = new(Cluster);
-        }
-
-        public SimCluster Cluster { get; }
-
-        private ClusterOperation? Operation =>
-            JsonInput
-                .Deserialize(
-                    Cluster.Etcd.Find(SimCluster.Prefix + "haagent/operation")?.Value ?? "null",
-                    OperationJson.Default.OperationRecord
-                )
-                ?.Last;
-
-        /// <returns>The leader at the start.</returns>
-        public SimNode Start(OperationKind kind)
-        {
-            Cluster.Start();
-            _monitor.Start();
-            _monitor.Availability.LastFaultAt = TimeSpan.MaxValue / 2;
-            RunFor(TimeSpan.FromSeconds(60));
-            foreach (var node in Cluster.Nodes)
-            {
-                node.OutdatedPid = GetPid(node);
-            }
-
-            var leader = Cluster.LeaderNode!;
-            leader.Agent!.StartOperation(new(kind, leader.Name, DrainSeconds: 1));
-            return leader;
-        }
-
-        public void KillExecutor(int step, TimeSpan delay, bool killsHost)
-        {
-            RunUntil(() => Operation is { Current: not null } operation && operation.Finished.Length == step);
-            var node = Cluster.Find(Operation!.Current!.Member)!;
-            RunFor(delay);
-            if (killsHost)
-            {
-                Cluster.PowerOff(node);
-                RunFor(TimeSpan.FromSeconds(70));
-                Cluster.PowerOn(node);
-            }
-            else
-            {
-                node.KillAgent(stayDown: false);
-            }
-        }
-
-        public void Finish()
-        {
-            RunUntil(() => Operation is { IsRunning: false });
-            Assert.True(Operation!.State == OperationState.Succeeded, Operation.Describe());
-            RunFor(TimeSpan.FromSeconds(20));
-            RunUntil(() => Cluster.IsHealthy);
-            _monitor.Finish();
-            Assert.Empty(Cluster.Violations.All);
-        }
-
-        private void RunUntil(Func<bool> condition)
-        {
-            var deadline = Cluster.World.Time.Now + TimeSpan.FromMinutes(6);
-            while (!condition())
-            {
-                Assert.True(Cluster.World.Time.Now < deadline, $"Timed out: {Operation?.Describe()}");
-                RunFor(TimeSpan.FromMilliseconds(20));
-            }
-        }
-
-        private void RunFor(TimeSpan duration)
-        {
-            var until = Cluster.World.Time.Now + duration;
-            while (Cluster.World.Time.RunNext(until))
-            {
-                Assert.Empty(Cluster.Violations.All);
-            }
-        }
-    }
+    private static void InEachConfiguration(Action<SimulatedOperation> test) =>
+        Assert.All(Enumerable.Range(0, Configurations), seed => test(new(seed)));
 }

@@ -63,6 +63,7 @@ internal sealed record SimAgentEnvironment
     public required Func<LocalSettings> ReadLocalSettings { get; init; }
 
     public required Func<int?> GetOutdatedPid { get; init; }
+    public required SimCutovers Cutovers { get; init; }
 }
 
 /// <summary>One agent process. It runs the real HA loop and the real DCS client on simulated resources.</summary>
@@ -133,10 +134,14 @@ internal sealed class SimAgent
     /// <summary>True once the agent has received a shutdown request. The shutdown may still be in progress.</summary>
     public bool IsShutdownRequested { get; private set; }
 
-    public void StartOperation(OperationRequest request)
+    /// <summary>Starts, resumes or aborts an operation. The write fails if the record has changed meanwhile.</summary>
+    public void WriteOperation(Func<ClusterState, ClusterOperation?> change)
     {
-        var cluster = StatusCache.Latest!.Cluster!;
-        var operation = OperationTransitions.Start(cluster, request, UtcNow);
+        if (StatusCache.Latest?.Cluster is not { } cluster || change(cluster) is not { } operation)
+        {
+            return;
+        }
+
         _loopContext.Start(() => _ = _operations!.WriteAsync(cluster, operation, CancellationToken.None));
     }
 
@@ -280,13 +285,14 @@ internal sealed class SimAgent
             _environment.Identity.Name,
             _environment.OnWriteRefused
         );
+        var peers = new SimPeers(Process, _clock, _environment.FindAgent, _environment.FindHost);
         _loop = new HaLoop(
             new HaLoopDependencies
             {
                 Identity = _environment.Identity,
                 Dcs = _dcs,
                 Postgres = _postgres,
-                Peers = new SimPeers(Process, _clock, _environment.FindAgent, _environment.FindHost),
+                Peers = peers,
                 Guard = new SimLeaseGuard(_environment.Guard, Process),
                 PromiseFile = _environment.PromiseFile.Open(Process, _clock),
                 NodeRecordFile = _environment.RecordFile.Open(Process, _clock),
@@ -308,24 +314,58 @@ internal sealed class SimAgent
             }
         );
         _loop.EventApplied += OnEventApplied;
-        _operations = CreateOperationRunner(_dcs, settings);
+        _operations = CreateOperationRunner(_dcs, peers, settings);
         _ = RunLoopAsync(_loop);
     }
 
-    private OperationRunner CreateOperationRunner(IDcs dcs, SimSettings settings)
+    private OperationRunner CreateOperationRunner(IDcs dcs, SimPeers peers, SimSettings settings)
     {
         var member = new LocalMember(StatusCache, Requests, _postgres, dcs, settings, _clock);
         var steps = new MemberSteps(member, new SimRestarts(_postgres, _environment.GetOutdatedPid));
-        var runner = new OperationRunner(_environment.Identity.Name, dcs, steps.ExecuteAsync, _clock);
+        var runner = new OperationRunner(_environment.Identity.Name, dcs, ExecuteAsync, CleanUpAsync, _clock);
         var run = Task.CompletedTask;
         StatusCache.Published += status =>
         {
-            if (run.IsCompletedSuccessfully && status.Cluster is { Operations.Last.IsRunning: true })
+            if (
+                run.IsCompletedSuccessfully
+                && status.Cluster is { Operations.Last: not null } cluster
+                && runner.HasWork(cluster)
+            )
             {
-                run = runner.RunAsync(CancellationToken.None);
+                run = runner.RunAsync(cluster, status.IsDcsRolledBack, CancellationToken.None);
             }
         };
         return runner;
+
+        Task CleanUpAsync(ClusterOperation? last)
+        {
+            _environment.Cutovers.CleanUp(last);
+            return _postgres.ReadDirectoryAsync();
+        }
+
+        async Task<StepOutcome?> ExecuteAsync(ClusterOperation operation, CancellationToken cancellationToken)
+        {
+            var data = _environment.Cutovers.Open(operation, _clock);
+            var outcome = operation.Current!.Action switch
+            {
+                StepAction.Backup or StepAction.ArchiveWal => await member.RunAsPrimaryAsync(
+                    () => data.WorkAsync(cancellationToken),
+                    cancellationToken
+                ),
+                StepAction.CheckRepository or StepAction.Verify => await data.WorkAsync(cancellationToken),
+                _ when operation.IsCutover => await new CutoverSteps(
+                    operation,
+                    member,
+                    data,
+                    dcs,
+                    peers,
+                    _clock
+                ).ExecuteAsync(cancellationToken),
+                _ => await steps.ExecuteAsync(operation, cancellationToken),
+            };
+            _environment.Cutovers.ThrowIfFailing();
+            return outcome;
+        }
     }
 
     private IDcs StartDcs(HaSettings settings, SimRandom random, ILogger log)

@@ -48,11 +48,12 @@ internal sealed class DataRemovalChecker(SimCluster cluster)
 
         foreach (var (other, at) in _lastSeenAsPrimary)
         {
-            if (
-                other != node
-                && other.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier
-                && cluster.World.Time.Now - at <= MaxEvidenceAge
-            )
+            var (own, source) = (node.Server.Directory, other.Server.Directory);
+            var isSameCluster =
+                source.SystemIdentifier == own.SystemIdentifier
+                || source.Branch?.Generation > own.Branch?.Generation
+                || own.Branch?.UpgradedFrom?.SystemIdentifier == source.SystemIdentifier;
+            if (other != node && isSameCluster && cluster.World.Time.Now - at <= MaxEvidenceAge)
             {
                 return;
             }

@@ -136,6 +136,9 @@ internal sealed class SynchronousModeChecker
             return; // Invariant S3 checks for a server that becomes writable without the lock.
         }
 
+        // A restore discards the commits after its target.
+        Forget(ack => ack.Branch.Generation < node.Server.Directory.Branch!.RestoredIn && !node.Server.Contains(ack));
+
         // Ignore a commit if faults destroyed every copy of it. That exceeds what synchronous replication tolerates.
         Forget(ack => !_cluster.Nodes.Any(other => other.Server.Contains(ack)));
         _durability.OnBecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Requests;
@@ -60,6 +61,7 @@ internal sealed class SimCluster
         }
 
         Etcd.KeyChanged += change => _hasHadLeader |= change.Path == Prefix + "leader" && change.After is not null;
+        Etcd.KeyChanged += TrackOperations;
         Postgres = new(world) { Archive = null };
         Nodes = [.. hosts.Select(host => new SimNode(this, host, new SimServer(Postgres, host, host.Name)))];
         foreach (var node in Nodes)
@@ -138,6 +140,9 @@ internal sealed class SimCluster
     /// <summary>The committed value of the leader key, or null if the key does not exist.</summary>
     public string? Leader => Etcd.FindLeaderName(Prefix);
 
+    /// <summary>The committed value of <c>haagent/operation</c>.</summary>
+    public OperationRecord Operations { get; private set; } = OperationRecord.None;
+
     public SimNode? LeaderNode => Leader is { } name ? Find(name) : null;
 
     /// <summary><c>maximum_lag_on_failover</c> in bytes.</summary>
@@ -214,6 +219,17 @@ internal sealed class SimCluster
         )
         {
             member.Start();
+        }
+    }
+
+    private void TrackOperations(KeyChange change)
+    {
+        if (change.Path == Prefix + "haagent/operation")
+        {
+            var json = change.After?.Value.ToStringUtf8() ?? "null";
+            Operations = JsonSerializer.Deserialize(json, OperationJson.Default.OperationRecord)
+                ?? OperationRecord.None;
+            World.Log.Write("operation", $"{Operations.Last?.Current?.Action} {Operations.Last?.Describe()}");
         }
     }
 

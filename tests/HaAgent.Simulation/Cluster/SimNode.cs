@@ -40,6 +40,7 @@ internal sealed class SimNode
         Guard = new(host, server) { Watchdog = CreateWatchdog() };
         PromiseFile = new(host);
         RecordFile = new(server.Faults);
+        Cutovers = new(server);
         _agentEnvironment = new()
         {
             Identity = new NodeIdentity(
@@ -70,6 +71,7 @@ internal sealed class SimNode
             GetDirectory = () => server.Directory,
             ReadLocalSettings = () => LocalSettings,
             GetOutdatedPid = () => OutdatedPid,
+            Cutovers = Cutovers,
         };
     }
 
@@ -78,6 +80,7 @@ internal sealed class SimNode
     public SimGuard Guard { get; }
     public SimPromiseFile PromiseFile { get; }
     public SimRecordFile RecordFile { get; }
+    public SimCutovers Cutovers { get; }
 
     /// <summary>The agent's configuration file. The agent reads it at startup and on a reload.</summary>
     public LocalSettings LocalSettings { get; set; } = new(null, null, HasBootstrap: true);

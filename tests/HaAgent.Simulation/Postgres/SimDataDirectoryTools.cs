@@ -29,23 +29,18 @@ internal static class SimDataDirectoryTools
                     var backup = server.Environment.BootstrapBackup;
                     var start = backup?.Flushed ?? FirstCheckpoint;
                     var timeline = new Timeline((backup?.HighestKnownTimeline.Value ?? 0) + 1);
-                    var end = new Lsn(start.Value + SimCheckpoint.Length);
                     var branch = server.Environment.NewBranch(
                         timeline,
                         backup?.Branch,
                         backup?.Flushed ?? Lsn.Unknown,
                         server
                     );
-                    branch.Extend(end);
-                    branch.Add(new(branch, start, start, end));
-                    directory.Content = DirectoryContent.Initialized;
-                    directory.SystemIdentifier = backup?.SystemIdentifier ?? server.Environment.NewSystemIdentifier();
                     directory.CopyId = server.Environment.NewCopyId();
-                    directory.Branch = branch;
-                    directory.HighestKnownTimeline = branch.TimelineId;
-                    directory.Written = directory.Flushed = end;
-                    directory.Checkpoint = branch.FindLastCheckpoint(end);
-                    directory.State = ControlState.ShutDown;
+                    directory.Initialize(
+                        backup?.SystemIdentifier ?? server.Environment.NewSystemIdentifier(),
+                        branch,
+                        start
+                    );
                     server.Log($"initdb created system {directory.SystemIdentifier}");
                     server.World.Count("initdb");
                     tool.Exit(null);

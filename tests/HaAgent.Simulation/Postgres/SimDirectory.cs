@@ -125,7 +125,21 @@ internal sealed class SimDirectory
     /// <summary>True if this node's data was ever lost, replaced, reverted or rewound.</summary>
     public bool WasReplaced { get; set; }
 
-    public bool Contains(CommitAck ack) => Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Written);
+    public bool Contains(CommitAck ack) =>
+        Branch is { } branch
+        && (branch.Includes(ack.Branch, ack.Lsn, Written) || branch.UpgradedFrom?.Contains(ack) == true);
+
+    /// <summary>Makes this a primary that has written only a shutdown checkpoint on a new branch.</summary>
+    public void Initialize(string systemIdentifier, WalBranch branch, Lsn checkpoint)
+    {
+        Written = Flushed = new(checkpoint.Value + SimCheckpoint.Length);
+        Checkpoint = new(branch, checkpoint, checkpoint, Flushed);
+        branch.Extend(Flushed);
+        branch.Add(Checkpoint);
+        (Content, SystemIdentifier) = (DirectoryContent.Initialized, systemIdentifier);
+        (Branch, HighestKnownTimeline) = (branch, branch.TimelineId);
+        State = ControlState.ShutDown;
+    }
 
     /// <summary>Copies the flushed contents of another directory, as a block-level snapshot would.</summary>
     public void CopyFrom(SimDirectory other)

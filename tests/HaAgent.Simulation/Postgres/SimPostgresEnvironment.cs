@@ -36,6 +36,11 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     /// <summary>The backup that a custom bootstrap method restores, or null to run initdb.</summary>
     public SimDirectory? BootstrapBackup { get; set; }
 
+    public CommitAck? LastCommit { get; private set; }
+
+    /// <summary>The latest result of pg_upgrade, which the replicas fetch from the primary.</summary>
+    public SimDirectory? UpgradedCatalogs { get; set; }
+
     public IReadOnlyCollection<SimPostgresServer> Servers => _servers.Values;
 
     /// <summary>Raised when a server starts to accept writes.</summary>
@@ -98,7 +103,11 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     public void RaisePromoteIssued(SimPostgresServer server, string originator) =>
         PromoteIssued?.Invoke(server, originator);
 
-    public void RaiseCommitAcknowledged(CommitAck ack) => CommitAcknowledged?.Invoke(ack);
+    public void RaiseCommitAcknowledged(CommitAck ack)
+    {
+        LastCommit = ack;
+        CommitAcknowledged?.Invoke(ack);
+    }
 
     public void RaiseRewindStarted(SimPostgresServer target, SimPostgresServer source) =>
         RewindStarted?.Invoke(target, source);

@@ -34,6 +34,15 @@ internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, 
     /// <summary>The highest LSN that the writer has ever flushed on this branch.</summary>
     public Lsn End { get; private set; } = startLsn;
 
+    /// <summary>The data that pg_upgrade has converted into this branch or an ancestor, or null.</summary>
+    public SimDirectory? UpgradedFrom { get; set; } = parent?.UpgradedFrom;
+
+    /// <summary>The number of the restore or upgrade that this branch descends from, or 0.</summary>
+    public long Generation { get; set; } = parent?.Generation ?? 0;
+
+    /// <summary>The <see cref="Generation"/> of the latest restore that this branch descends from, or 0.</summary>
+    public long RestoredIn { get; set; } = parent?.RestoredIn ?? 0;
+
     public void Extend(Lsn end) => End = Lsn.Max(End, end);
 
     public void Add(SimCheckpoint checkpoint) => _checkpoints.Add(checkpoint);

@@ -71,6 +71,12 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public void RequestProbe() => _monitor.RequestPoll();
 
+    public async Task<DataDirectory> ReadDirectoryAsync()
+    {
+        await _monitor.PollDirectoryAsync();
+        return Latest.Directory;
+    }
+
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
         _monitor.QueryAsync(deadline, cancellationToken);
 

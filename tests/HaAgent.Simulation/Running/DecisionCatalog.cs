@@ -247,6 +247,11 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
         .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),
         .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind, SkippingIncompleteRecord),
+        // OperationFaultTests reaches the decisions of a cutover.
+        .. Kinds<Decision.CancelJob>(Held),
+        .. Kinds<JobSpec.Stop>(Held, GenerationMissed),
+        .. Kinds<Decision.ReleaseLock>(Held, GenerationMissed),
+        .. Kinds<Decision.Wait>(Held, GenerationMissed),
         // More decisions of the write gate. Histories may reach them, but are not required to.
         .. Kinds<Decision.Fence>(DataBehind),
         .. Kinds<Decision.ReleaseLock>(

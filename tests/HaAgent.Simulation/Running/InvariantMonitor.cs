@@ -196,6 +196,11 @@ internal sealed class InvariantMonitor
     {
         var node = GetNode(server);
         _singleWriter.Check();
+        if (server.Directory.Branch!.Generation < _cluster.Operations.Generation?.Number)
+        {
+            _cluster.Violations.Add("generation", $"{node} became writable with data from before a cutover");
+        }
+
         WriteRecovery.RecordPrimary();
         _promotions.OnBecameWritable(node);
         _elections.OnBecameWritable(node);

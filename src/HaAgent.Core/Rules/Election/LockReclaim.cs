@@ -15,7 +15,8 @@ internal static class LockReclaim
         var mayStillReclaim =
             view.At < view.State.Leadership.ReclaimUntil && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
         var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
-        return mayStillReclaim && view.IsRunning() && isSameCluster && !MightHaveSuccessor(view);
+        var isLatestLeader = view.IsDcsFromBeforeUpgrade() || (isSameCluster && !MightHaveSuccessor(view));
+        return mayStillReclaim && view.IsRunning() && isLatestLeader;
     }
 
     /// <summary>

@@ -81,7 +81,8 @@ internal static class ReinitializationRules
         return ReplicaPlanner.TryCreate(view, reinitialization.FromLeader, isRequested: true);
     }
 
-    private static bool CanProceed(NodeView view) => view.HasOtherLeader() && !view.Guard.HasFired;
+    private static bool CanProceed(NodeView view) =>
+        view.HasOtherLeader() && !view.Guard.HasFired && view.Cluster?.Operations.Hold is null;
 
     private static bool HasDataToRemove(NodeView view) =>
         !view.IsRunning() && view.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign;

@@ -108,6 +108,12 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
 
     private Restart ApplyReadings(NodeView view)
     {
+        // A cutover stops the primary by a restart, and its hold prevents the start.
+        if (!view.IsRunning() && view.GetHold() is not null)
+        {
+            return WithOutcome(RestartOutcome.Done);
+        }
+
         var isInterrupted = view.State.Server.IsBeingFenced || view.State.IsShutdownRequested || view.Guard.HasFired;
         var cannotStart = IsStopped && !view.IsRunning() && !view.CanBeStarted();
         if (isInterrupted || cannotStart)

@@ -66,7 +66,11 @@ internal static class PreconditionRules
             "Exit if PostgreSQL runs as a replica and the DCS does not know the cluster yet.",
             ExitIfReplicaOfUnknownCluster
         ),
-        new("G65", "Write the system identifier to the DCS if it is missing there.", WriteMissingSystemId),
+        new(
+            "G65",
+            "Write the system identifier to the DCS if it is missing there or from before an upgrade.",
+            WriteMissingSystemId
+        ),
         new(
             "G70",
             "Restore a dynamic configuration that the DCS has lost, and clear a request that a rollback brought back.",
@@ -237,8 +241,11 @@ internal static class PreconditionRules
 
     private static Decision? WriteMissingSystemId(NodeView view)
     {
+        // The members ignore the old positions in /status only as long as the identifier differs.
+        var hasCurrentStatus = view.IsPrimary() && view.HoldsLock() && view.Cluster?.Status.Timeline == view.Timeline();
+        var isOutdated = view.IsDcsFromBeforeUpgrade() && hasCurrentStatus;
         if (
-            !IsSystemIdMissingInDcs(view)
+            !(IsSystemIdMissingInDcs(view) || isOutdated)
             || !MayWriteSystemId(view)
             || view.Directory() is not { SystemIdentifier: var systemId }
         )

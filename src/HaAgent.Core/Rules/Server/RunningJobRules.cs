@@ -84,6 +84,9 @@ internal static class RunningJobRules
             case { IsCancelable: true } when view.State.IsShutdownRequested:
                 return new Reason(ReasonId.ShutdownCancelsJob, new Facts { Text = job.Label });
 
+            case { IsCancelable: true } when view.GetHold() is { StopsServers: true }:
+                return ReasonId.Held;
+
             // Do not hold the lock while waiting for a script whose result no longer matters.
             case JobSpec.PrePromote script when PromotionRules.IsPrePromoteObsolete(view, script):
                 return ReasonId.PrePromoteCanceled;
@@ -136,9 +139,12 @@ internal static class RunningJobRules
         }
 
         return view.Directory() is { } directory
-            ? cluster.Initialize == directory.SystemIdentifier
+            ? cluster.Initialize == directory.SystemIdentifier || IsReinitializingOldGeneration(view, job)
             : IsReinitializingInvalidDirectory(view, job, cluster);
     }
+
+    private static bool IsReinitializingOldGeneration(NodeView view, JobView job) =>
+        job.Spec is JobSpec.Discard { Reason: DiscardReason.Requested } && view.GetMissedGeneration() is not null;
 
     /// <summary>
     /// Returns whether the data directory has no readable control file, and an operator has asked to replace the

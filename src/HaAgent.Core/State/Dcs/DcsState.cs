@@ -88,6 +88,8 @@ public sealed record DcsState
         };
     }
 
+    internal DcsState WithoutFormerLeader() => this with { LastWithLeader = null, Loss = null };
+
     internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>

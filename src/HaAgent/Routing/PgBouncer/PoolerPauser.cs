@@ -24,13 +24,20 @@ internal sealed class PoolerPauser(
     /// </summary>
     private const double ShareOfTtl = 0.75;
 
+    /// <summary>
+    /// pg_upgrade may outlast <c>ttl</c>. PgBouncer's <c>query_wait_timeout</c> still limits each wait.
+    /// </summary>
+    private static readonly TimeSpan CutoverLimit = TimeSpan.FromMinutes(10);
+
     private static readonly TimeSpan RehearsalPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxRehearsalTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ServerLoginTimeout = TimeSpan.FromMilliseconds(250);
 
     private readonly Instant _calledAt = context.Now;
-    private readonly TimeSpan _limit = status.Settings.Ttl * ShareOfTtl;
+    private readonly TimeSpan _limit = status.Cluster?.Operations.Hold is null
+        ? status.Settings.Ttl * ShareOfTtl
+        : CutoverLimit;
 
     /// <summary>At least half of the limit is left for the switchover or the restart itself.</summary>
     private TimeSpan DrainTimeout => options.PauseTimeout < _limit / 2 ? options.PauseTimeout : _limit / 2;

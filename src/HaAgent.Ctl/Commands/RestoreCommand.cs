@@ -1,0 +1,123 @@
+using System.Globalization;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Operations;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>restore</c>: restores the whole cluster to a point in time.</summary>
+internal sealed class RestoreCommand : CtlCommand
+{
+    private static readonly OptionSpec ToTime = new(
+        ["--to-time"],
+        OptionKind.Text,
+        "Keep the commits up to this time. The default time zone is the local one.",
+        "TIME"
+    );
+    private static readonly OptionSpec ToLsn = new(["--to-lsn"], OptionKind.Text, "Stop after this LSN.", "LSN");
+    private static readonly OptionSpec ToName = new(
+        ["--to-name"],
+        OptionKind.Text,
+        "Stop at this restore point.",
+        "NAME"
+    );
+    private static readonly OptionSpec ToEnd = new(["--to-end"], OptionKind.Flag, "Replay all archived WAL.");
+    private static readonly OptionSpec Timeline = new(
+        ["--timeline"],
+        OptionKind.Integer,
+        "Follow this timeline instead of that of the last leader.",
+        "NUMBER"
+    );
+    private static readonly OptionSpec Member = new(
+        ["--member"],
+        OptionKind.Text,
+        "Restore on this member, which becomes the leader. The default is a replica.",
+        "NAME"
+    );
+    private static readonly OptionSpec Inspect = new(
+        ["--inspect"],
+        OptionKind.Flag,
+        "Exit before the cutover, even with --force. Continue with operation resume."
+    );
+    private static readonly OptionSpec DiscardOld = new(
+        ["--discard-old"],
+        OptionKind.Flag,
+        "Delete the data that earlier restores have kept."
+    );
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "restore",
+            "Restore the whole cluster to a point in time.",
+            [CommonOptions.OptionalCluster],
+            [ToTime, ToLsn, ToName, ToEnd, Timeline, Member, Inspect, DiscardOld, .. OperationCommand.StartOptions]
+        )
+        {
+            Topic = CommandTopic.MemberManagement,
+            Details =
+            [
+                "The cluster serves until you have inspected the restored data and confirmed the cutover.",
+                "--force also skips that confirmation.",
+            ],
+            Examples = [new CommandExample("restore --to-time 2026-03-01T09:30:00Z", "Discard all later commits.")],
+        };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
+    {
+        if (new[] { ToTime, ToLsn, ToName, ToEnd, DiscardOld }.Count(args.Has) != 1)
+        {
+            throw new CtlException("Specify one of --to-time, --to-lsn, --to-name, --to-end and --discard-old.");
+        }
+
+        OperationRequest request = args.Has(DiscardOld)
+            ? new(OperationKind.DiscardOld)
+            : new(OperationKind.Restore, args.GetText(Member))
+            {
+                Target = ParseTarget(args),
+                SkipInspection = args.Has(CommonOptions.Force) && !args.Has(Inspect),
+            };
+        var client = new OperationClient(context);
+        if (
+            await client.RunAsync(request, args.Has(DryRunReport.Option)) is { State: OperationState.Waiting } waiting
+            && !args.Has(Inspect)
+        )
+        {
+            await client.ContinueAsync(waiting, isDryRun: false);
+        }
+    }
+
+    private static RestoreTarget ParseTarget(ParsedArguments args) =>
+        new(
+            args.GetText(ToTime) is { } time ? ParseTime(time) : null,
+            args.GetText(ToLsn) is { } lsn ? ParseLsn(lsn) : null,
+            args.GetText(ToName),
+            args.Has(ToEnd),
+            args.GetNumber(Timeline) switch
+            {
+                null => 0,
+                > 0 and <= int.MaxValue and var number => (uint)number,
+                var other => throw new CtlException(
+                    $"--timeline is {other}. See haagentctl history for the timelines."
+                ),
+            }
+        );
+
+    /// <summary>Requires the year first, because the order of day and month would otherwise be a guess.</summary>
+    private static DateTimeOffset ParseTime(string text) =>
+        text is [_, _, _, _, '-', ..]
+        && DateTimeOffset.TryParse(
+            text.Replace(" UTC", "Z", StringComparison.Ordinal),
+            CultureInfo.InvariantCulture,
+            out var time
+        )
+            ? time
+            : throw new CtlException($"--to-time is \"{text}\". Specify a time such as \"2026-03-01 09:30:00+01\".");
+
+    private static ulong ParseLsn(string text) =>
+        Lsn.TryParse(text, out var lsn)
+            ? lsn.Value
+            : throw new CtlException($"--to-lsn is \"{text}\". Specify an LSN such as 0/3000060.");
+}

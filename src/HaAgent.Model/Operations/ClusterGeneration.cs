@@ -1,0 +1,31 @@
+namespace HaAgent.Model.Operations;
+
+/// <summary>The data that a restore or a major upgrade has put in place. See docs/adr/0069-cutover.md.</summary>
+/// <param name="Number">Higher than that of every earlier generation.</param>
+/// <param name="Leader">The member that has created the data.</param>
+/// <param name="Timeline">The first timeline. No older data with this system identifier has reached it.</param>
+public sealed record ClusterGeneration(long Number, string Leader, string SystemIdentifier, uint Timeline)
+{
+    /// <summary>
+    /// The timelines that the latest restores have abandoned, the oldest first; null after an upgrade.
+    /// </summary>
+    public AbandonedTimeline[]? Abandoned { get; init; }
+}
+
+/// <param name="Until">When the restore stopped the cluster.</param>
+public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until);
+
+/// <summary>Forbids elections, repairs and starts while an operation replaces the data.</summary>
+/// <param name="Generation">A member that has reached this generation ignores the hold.</param>
+/// <param name="Leader">The member that may keep the leader lock.</param>
+/// <param name="StopsServers">False while the replicas must still receive the last WAL of the primary.</param>
+public sealed record ClusterHold(long Generation, string Leader, bool StopsServers);
+
+/// <summary>The values of the DCS keys that describe the data of one generation. Null is an absent key.</summary>
+public sealed record GenerationKeys(
+    string Initialize,
+    string Timelines,
+    string? Sync = null,
+    string? Status = null,
+    ClusterGeneration? Generation = null
+);

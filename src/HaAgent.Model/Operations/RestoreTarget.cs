@@ -1,0 +1,33 @@
+using System.Text.Json.Serialization;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Operations;
+
+/// <summary>Where a restore stops. Exactly one of the first four values must be set.</summary>
+/// <param name="Name">A restore point.</param>
+/// <param name="End">Whether to replay all archived WAL.</param>
+/// <param name="Timeline">The timeline to follow; 0 for that of the last leader, or of the leader at the time.</param>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+public sealed record RestoreTarget(
+    DateTimeOffset? Time = null,
+    ulong? Lsn = null,
+    string? Name = null,
+    bool End = false,
+    uint Timeline = 0
+)
+{
+    [JsonIgnore]
+    public bool IsValid =>
+        new[] { Time is not null, Lsn is not null, Name is not null, End }.Count(isSet => isSet) == 1
+        && Name is null or { Length: > 0 and < 64 };
+
+    public override string ToString() =>
+        this switch
+        {
+            { Time: { } time } => IsoTime.FormatWithSpace(time),
+            { Lsn: { } lsn } => $"LSN {new Lsn(lsn)}",
+            { Name: { } name } => $"the restore point \"{name}\"",
+            _ => "the end of the archive",
+        };
+}

@@ -1,0 +1,108 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Operations.Plans;
+
+/// <summary>Restores the whole cluster to a point in time. No server needs to be running.</summary>
+internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operation) : CutoverPlan(cluster, operation)
+{
+    public override string PointOfNoReturn =>
+        $"The new generation. {NewPrimary} keeps its old data until haagentctl restore --discard-old.";
+
+    /// <summary>
+    /// Prefers a replica, so that the primary is not slowed down, and then the most complete old data.
+    /// </summary>
+    public static string? ChooseMember(ClusterState cluster) =>
+        (
+            from member in cluster.Members
+            let wasLeader = member.Name == cluster.Sync.Leader || member.Name == cluster.Timelines.Leader
+            // A rebuild could remove the data that an earlier restore has kept.
+            let keepsData = cluster.Operations.OldDataOn?.Contains(member.Name.Value) == true
+            orderby member.Tags.NoFailover, !keepsData, !member.IsStreaming, member.Name
+                != cluster.LeaderName, member.Role == PostgresRole.Uninitialized, !wasLeader
+            select member.Name.Value
+        ).FirstOrDefault();
+
+    /// <summary>A time before an earlier restore refers to the data that the cluster had at that time.</summary>
+    public static RestoreTarget? AddTimeline(RestoreTarget? target, ClusterState cluster) =>
+        target is { Timeline: 0 }
+        && cluster.Operations.Generation?.Abandoned?.FirstOrDefault(old => target.Time < old.Until) is { } then
+            ? target with
+            {
+                Timeline = then.Timeline,
+            }
+            : target;
+
+    public override IEnumerable<string> FindWarnings(HaSettings settings)
+    {
+        yield return "all commits after the target are discarded";
+        if (Cluster.LeaderMember is { Slots: [_, ..] slots })
+        {
+            yield return $"the consumers of these slots must be initialized again: {string.Join(", ", slots)}";
+        }
+
+        if (settings.Sync.IsOn)
+        {
+            yield return $"{DescribeMissingStandby(settings)} until the first replica is rebuilt";
+        }
+    }
+
+    protected override IEnumerable<OperationStep> GetAllSteps()
+    {
+        yield return new(StepAction.CheckTarget, NewPrimary);
+        if (Cluster.LeaderMember is { IsRunning: true } && !Operation.HasFinished(StepAction.Recover))
+        {
+            yield return new(StepAction.ArchiveWal, Leader);
+        }
+
+        yield return new(StepAction.Recover, NewPrimary);
+        if (!Operation.Request.SkipInspection)
+        {
+            yield return new(StepAction.Inspect, NewPrimary);
+        }
+
+        yield return new(StepAction.StopCluster, Cluster.IsUnlocked ? NewPrimary : Leader);
+        yield return new(StepAction.EndRecovery, NewPrimary);
+        yield return new(StepAction.Commit, NewPrimary);
+        yield return new(StepAction.StartPrimary, NewPrimary);
+        foreach (var member in Followers)
+        {
+            yield return new(StepAction.Rebuild, member);
+        }
+    }
+
+    protected override string? FindOwnRefusal(HaSettings settings) =>
+        Operation.Request.Target switch
+        {
+            not { IsValid: true } => "it needs exactly one time, LSN or restore point of at most 63 characters",
+            var target when target.Time > Operation.StartedAt => "the target is in the future; check its time zone",
+            _ => base.FindOwnRefusal(settings),
+        };
+}
+
+/// <summary>Deletes the data directories that restores have kept.</summary>
+internal sealed class DiscardOldPlan(ClusterState cluster, ClusterOperation operation)
+    : OperationPlan(cluster, operation)
+{
+    public override string PointOfNoReturn => "The first step.";
+
+    private ILookup<bool, string> KeepersByPresence =>
+        (Cluster.Operations.OldDataOn ?? []).ToLookup(Operation.Members.Contains);
+
+    public override IEnumerable<OperationStep> GetSteps() =>
+        KeepersByPresence[true]
+            .Skip(Operation.Finished.Length)
+            .Select(name => new OperationStep(StepAction.DiscardOld, name));
+
+    public override string? FindObstacle() =>
+        base.FindObstacle()
+        ?? DescribeDown(KeepersByPresence[true].FirstOrDefault(name => Cluster.FindMember(new(name)) is null));
+
+    public override IEnumerable<string> FindWarnings(HaSettings settings) =>
+        KeepersByPresence[false].Select(name => $"{name} is not running, so its old data must be deleted by hand");
+
+    protected override string? FindOwnRefusal(HaSettings settings) =>
+        Cluster.Operations.OldDataOn is null ? "no member keeps data from before a restore" : null;
+}

@@ -1,0 +1,165 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using HaAgent.Guard.Linux;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Operations;
+
+/// <summary>A temporary server outside the data directory, which only the agent's user can reach.</summary>
+/// <remarks>It has no TCP port and no subscriptions, and archives nothing. It outlives an agent process.</remarks>
+internal sealed class PrivateServer(ServerContext context, string data)
+{
+    public const int Port = 5432;
+
+    private const int LoginTimeoutSeconds = 120;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ImmediateShutdownTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly string[] NeededParameters =
+    [
+        "shared_preload_libraries",
+        "dynamic_library_path",
+        "extension_control_path",
+        "archive_mode",
+        "password_encryption",
+        "output_plugin_libraries",
+    ];
+
+    public string Data => data;
+
+    public string ConfigFile => data + ".conf";
+
+    /// <summary>It is not next to the data, because the path of a socket must be short.</summary>
+    public string SocketDirectory =>
+        Path.Join(
+            context.Options.RunDirectory ?? Path.GetDirectoryName(context.DataDirectory),
+            $"haagent-{Abbreviate(data)}"
+        );
+
+    /// <summary>The end of the log of the last start.</summary>
+    public string Log => LogTail.ReadEnd(LogFile);
+
+    /// <summary>Null unless the server is running. After a reboot, the PID may belong to another process.</summary>
+    public PostmasterPidFile? PidFile =>
+        Directory.Exists(data) && PostmasterPidFile.TryRead(data) is { } file && IsOwnProcess(file.Pid) ? file : null;
+
+    private string LogFile => data + ".log";
+
+    public static string Abbreviate(string text) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4);
+
+    /// <summary>Returns the member's parameters on which the data and the WAL depend.</summary>
+    public Dictionary<string, string> GetNeededParameters()
+    {
+        var (files, configured) = (context.ReadConfFiles(), context.Configuration.GetParameters(isPrimary: true));
+        var needed =
+            from name in NeededParameters
+            let value = files.FindEffective(name)?.Value ?? configured.GetValueOrDefault(name)
+            where value is not null
+            select KeyValuePair.Create(name, value);
+        return needed.Concat(context.Configuration.Controlled).ToDictionary();
+    }
+
+    /// <summary>Writes the configuration, and leaves the files in <see cref="Data"/> as they are.</summary>
+    /// <param name="unusedHbaLines">Rules that the server only parses.</param>
+    public void Configure(Dictionary<string, string> parameters, params IEnumerable<string> unusedHbaLines)
+    {
+        var values = new Dictionary<string, string>(parameters)
+        {
+            ["listen_addresses"] = "",
+            ["port"] = $"{Port}",
+            ["unix_socket_directories"] = $"\"{SocketDirectory}\"",
+            ["hba_file"] = data + ".hba",
+            ["cluster_name"] = "haagent temporary",
+            ["archive_command"] = "",
+            ["max_logical_replication_workers"] = "0",
+            ["autovacuum"] = "off",
+            ["huge_pages"] = "off",
+            ["lc_messages"] = "C",
+        };
+        UnixFileSystem.CreatePrivateDirectories(SocketDirectory);
+        File.WriteAllLines(values["hba_file"], unusedHbaLines.Prepend("local all all trust"));
+        File.WriteAllLines(ConfigFile, values.Select(entry => $"{entry.Key} = {PostgresConfFile.Quote(entry.Value)}"));
+    }
+
+    /// <summary>Returns when the server accepts connections, recovers without hot standby, or has exited.</summary>
+    /// <param name="binDirectory">Null for the programs that the member uses.</param>
+    public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken)
+    {
+        await KillAsync();
+        File.Delete(LogFile);
+        var timeout = $"--timeout={(int)BackupTool.LongTimeout.TotalSeconds}";
+        var command = new Command(
+            context.Configuration.GetToolPath("pg_ctl", binDirectory),
+            ["start", "-D", data, "-l", LogFile, timeout, "-o", GetOptions()]
+        );
+        await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
+    }
+
+    /// <summary>Returns the options of <c>postgres</c>, quoted for a shell.</summary>
+    public string GetOptions() => $"-c config_file={ShellArguments.Quote(ConfigFile)}";
+
+    public Task<SqlSession> ConnectAsync(string database, CancellationToken cancellationToken, string? userName = null)
+    {
+        // The member's TLS and authentication options would reject a trusted socket.
+        var user = UserCredentials.Read(
+            new JsonObject { ["username"] = userName ?? context.Options.Superuser.Username },
+            "superuser"
+        );
+        return SqlSession.OpenAsync(
+            PostgresConnections.GetPlainSource(SocketDirectory, Port, user, database, LoginTimeoutSeconds),
+            context.Clock,
+            BackupTool.LongTimeout,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Waits for a clean shutdown.</summary>
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        SignalAsync(PidFd.SigInt, Instant.Never, cancellationToken);
+
+    /// <summary>Ends the server if it is running, and removes its socket.</summary>
+    public async Task RemoveAsync()
+    {
+        await KillAsync();
+        UnixFileSystem.DeleteDirectoryIfExists(SocketDirectory);
+    }
+
+    private async Task KillAsync()
+    {
+        if (!Directory.Exists(data))
+        {
+            return;
+        }
+
+        // SIGKILL alone would leave the shared memory behind.
+        await SignalAsync(PidFd.SigQuit, context.Now + ImmediateShutdownTimeout, CancellationToken.None);
+        await OrphanedTools.KillAsync(IsOwnProcess, data, context.Clock);
+        File.Delete(Path.Join(data, "postmaster.pid"));
+    }
+
+    private async Task SignalAsync(int signal, Instant deadline, CancellationToken cancellationToken)
+    {
+        using var postmaster = PidFile is { Pid: var pid } ? PidFd.TryOpen(pid) : null;
+        postmaster?.Send(signal);
+        while (PidFile is not null && context.Now < deadline)
+        {
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    private bool IsOwnProcess(int pid) =>
+        UnixFileSystem.GetIdentity($"/proc/{pid}/cwd") is { IsKnown: true } directory
+        && directory == UnixFileSystem.GetIdentity(data)
+        && ProcFs.ReadList(pid, "cmdline").FirstOrDefault("").Contains("postgres", StringComparison.Ordinal);
+}

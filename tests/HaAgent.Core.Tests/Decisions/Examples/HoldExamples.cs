@@ -1,0 +1,48 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Operations;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Rule examples for the cutover of a restore or a major upgrade.</summary>
+internal static class HoldExamples
+{
+    private static readonly OperationRecord Cutover = OperationRecord.None with
+    {
+        Last = new(new(OperationKind.Restore), Given.Today, Members: [], Finished: [])
+        {
+            State = OperationState.Running,
+        },
+        Hold = new(Generation: 1, Leader: "c", StopsServers: true),
+    };
+
+    private static readonly OperationRecord Restored = OperationRecord.None with
+    {
+        Generation = new(Number: 1, Leader: "c", Given.SystemId, Timeline: 9),
+    };
+
+    public static readonly RuleExample[] All =
+    [
+        Expect<JobSpec.Stop>(
+            ReasonId.Held,
+            "A cutover has begun, and the replica is running",
+            With(Given.Replica(), Cutover)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.Held,
+            "The leader has stopped, and another member has the restored data",
+            With(Given.Stopped("a").WithLease(TimeSpan.Zero), Cutover)
+        ),
+        Expect<Decision.Wait>(ReasonId.Held, "The server has stopped for a cutover", With(Given.Stopped(), Cutover)),
+        Expect<Decision.Wait>(
+            ReasonId.GenerationMissed,
+            "The node was down during a restore, and there is no leader",
+            With(Given.Stopped().WithoutLeader(), Restored)
+        ),
+    ];
+
+    private static Given With(Given given, OperationRecord record) =>
+        given.WithCluster(cluster => cluster with { Operations = record });
+}
