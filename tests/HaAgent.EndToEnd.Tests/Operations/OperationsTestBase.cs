@@ -1,6 +1,9 @@
+using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operations;
 
@@ -31,4 +34,41 @@ public abstract class OperationsTestBase : ClusterTestBase, IAsyncLifetime
 
     protected Task RunAsync(string command, int exitCode = 0, string expected = "") =>
         Fixture.Ctl.ExpectAsync(command, exitCode, expected);
+
+    /// <summary>Kills the agent or the host that executes a step, as soon as the step has begun.</summary>
+    /// <param name="action">The name of the step in the DCS.</param>
+    protected async Task<TestNode> KillExecutorAsync(string action, bool killsHost)
+    {
+        var name = await Eventually.FindAsync($"{action} has begun", LongTimeout * 3, async () =>
+        {
+            var operation = JsonNode
+                .Parse((await Cluster.ReadDcsKeyAsync("haagent/operation"))?.Value ?? "{}")
+                ?["last"];
+            var steps = (operation?["finished"]?.AsArray() ?? [])
+                .Select(entry => entry?["step"])
+                .Append(operation?["current"]);
+            return (string?)steps.FirstOrDefault(step => (string?)step?["action"] == action)?["member"];
+        });
+        await KillAsync(Cluster[name], killsHost);
+        return Cluster[name];
+    }
+
+    protected static async Task KillAsync(TestNode node, bool killsHost)
+    {
+        await (killsHost ? node.KillHostAsync() : node.KillAgentAsync());
+        var work = killsHost ? Directory.GetDirectories(node.RootDirectory, "*.haagent-work") : [];
+        foreach (var root in work.SelectMany(Directory.GetDirectories))
+        {
+            string[] directories = [root, Path.Join(root, "old"), Path.Join(root, "new")];
+            LinuxProcesses.KillAll(() => [.. directories.SelectMany(LinuxProcesses.FindByWorkingDirectory)]);
+        }
+    }
+
+    protected async Task AssertEverywhereAsync(string sql, string expected) =>
+        Assert.All(await Fixture.QueryAllAsync(sql), actual => Assert.Equal(expected, actual));
+
+    protected IEnumerable<string> FindFiles(string pattern) =>
+        Cluster.Nodes.SelectMany(node =>
+            Directory.GetFileSystemEntries(node.RootDirectory, pattern, SearchOption.AllDirectories)
+        );
 }
