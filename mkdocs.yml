@@ -63,6 +63,7 @@ nav:
   - Operate:
       - Routine operations: operate/operations.md
       - Rollouts and host maintenance: operate/runbooks.md
+      - Major upgrades: operate/major-upgrade.md
       - Explain decisions: operate/why.md
       - Troubleshooting: operate/troubleshooting.md
       - Check the cluster with doctor: operate/doctor.md

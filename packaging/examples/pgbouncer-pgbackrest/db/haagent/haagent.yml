@@ -11,11 +11,6 @@ etcd3:
   hosts: [10.0.0.11:2379, 10.0.0.12:2379, 10.0.0.13:2379]
 
 bootstrap:
-  method: initdb              # "pgbackrest" restores the cluster to the point in time below
-  pgbackrest:
-    command: pgbackrest --stanza=demo --type=time "--target=RECOVERY_TARGET" --target-action=promote restore
-    keep_existing_recovery_conf: true
-    no_params: true
   dcs:
     ttl: 30
     loop_wait: 10
