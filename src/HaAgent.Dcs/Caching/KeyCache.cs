@@ -182,7 +182,8 @@ internal sealed class KeyCache(NodeName self)
     /// the returned object when the write has finished.
     /// </summary>
     /// <remarks>
-    /// A new value in the leader, failover or config key still raises the event; see <see cref="ShouldNotify"/>.
+    /// A new value in the leader, failover, config or operation key still raises the event; see <see
+    /// cref="ShouldNotify"/>.
     /// </remarks>
     public IDisposable BeginOwnWrite(string name, string? value)
     {
@@ -251,7 +252,7 @@ internal sealed class KeyCache(NodeName self)
             DcsKeys.Leader => hasNewValue || (!isOwnWrite && hasNewIdentity),
 
             // The REST API of this process writes these keys, so the HA loop must also be notified of local writes.
-            DcsKeys.Failover or DcsKeys.Config => hasNewValue,
+            DcsKeys.Failover or DcsKeys.Config or DcsKeys.Operation => hasNewValue,
             _ => hasNewValue && !isOwnWrite && !isOwnLeasedMemberKey,
         };
     }
