@@ -17,6 +17,8 @@ public sealed class NodeRecordFileTests
     {
         SystemIdentifier = "7710413840860529352",
         CopyId = "inode:12",
+        Generation = 1_800_000_000,
+        PreviousSystemIdentifier = "7000000000000000009",
         HighestPosition = new(new(3), new(0xF000_0000_0000_0028)),
         IsUnverified = true,
         HasNewerHistory = true,
