@@ -136,7 +136,11 @@ public static class OperationTransitions
         return operation switch
         {
             // The cluster cannot run until this step has succeeded.
-            { Current.Action: StepAction.RestoreKeys } => FinishStep(operation, outcome: null),
+            { Current.Action: StepAction.RestoreKeys, Failure: { } cause } => operation with
+            {
+                Current = null,
+                Failure = cause with { Warning = error },
+            },
 
             // The target may be reachable although the primary is broken, and the new data is usable without a backup.
             { Request.Kind: OperationKind.Restore, Current.Action: StepAction.ArchiveWal }

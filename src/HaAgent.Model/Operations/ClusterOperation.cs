@@ -7,7 +7,9 @@ namespace HaAgent.Model.Operations;
 /// <summary>A procedure that the agents carry out step by step. See docs/adr/0068-cluster-operations.md.</summary>
 /// <param name="Members">The members at the start. A member that joins later takes no part.</param>
 /// <param name="Current">The step in progress, or the one at which the operation has stopped.</param>
-/// <param name="Failure">Null unless the operation has failed. If it is still running, it rolls back.</param>
+/// <param name="Failure">
+/// Null unless the operation has failed. If it is still running, it rolls back, and a warning states what blocks that.
+/// </param>
 public sealed record ClusterOperation(
     OperationRequest Request,
     DateTimeOffset StartedAt,
@@ -69,6 +71,8 @@ public sealed record ClusterOperation(
         PrintableText.Escape(
             State switch
             {
+                OperationState.Running when Failure?.Warning is { } obstacle =>
+                    $"all servers stay stopped until the {Request} can be rolled back: {obstacle}",
                 OperationState.Running when Failure is not null =>
                     $"the {Request} is being rolled back: {Failure.Error}",
                 OperationState.RolledBack => $"the {Request} was rolled back: {Failure?.Error}",

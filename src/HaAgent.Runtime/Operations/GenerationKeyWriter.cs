@@ -9,6 +9,7 @@ namespace HaAgent.Runtime.Operations;
 internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private Instant Deadline => Instant.Now(clock) + Timeout;
 
@@ -31,6 +32,7 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
         );
 
     /// <returns>Null if the step must be repeated.</returns>
+    /// <exception cref="StepFailedException">The DCS has refused a write.</exception>
     public async Task<StepOutcome?> WriteAsync(
         ClusterOperation operation,
         GenerationKeys? keys,
@@ -38,6 +40,11 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
     )
     {
         ArgumentNullException.ThrowIfNull(keys);
+        if (operation.Failure?.Warning is not null)
+        {
+            await Task.Delay(RetryDelay, clock, cancellationToken);
+        }
+
         if (
             await dcs.ReadFreshAsync(Deadline, cancellationToken) is not DcsReading.Available { Cluster: var cluster }
             || cluster.Operations.Last?.Current != operation.Current
@@ -56,6 +63,7 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
             (DcsRecord.Status, keys.Status, null),
             (DcsRecord.History, null, null),
         ];
+        var undoesPartialCommit = operation.Failure is not null && !operation.HasFinished(StepAction.Commit);
         var keepsHistory = operation.Request.Kind == OperationKind.Restore;
         foreach (
             var (record, value, version) in changes
@@ -68,7 +76,14 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
                     ? dcs.DeleteAsync(record, version, Deadline, cancellationToken)
                     : dcs.WriteAsync(record, value, version, Deadline, cancellationToken)
             );
-            if (outcome != WriteOutcome.Written)
+            if (outcome == WriteOutcome.Denied && !(undoesPartialCommit && IsIntact(record, Read(cluster), keys)))
+            {
+                throw new StepFailedException(
+                    $"the {record.ToString().ToLowerInvariant()} key cannot be changed: {outcome.Describe()}"
+                );
+            }
+
+            if (outcome is WriteOutcome.Conflict or WriteOutcome.Unknown)
             {
                 return null;
             }
@@ -76,4 +91,17 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
 
         return new() { Keys = keys };
     }
+
+    /// <summary>Returns whether the old data can run with a key as an unfinished commit has left it.</summary>
+    private static bool IsIntact(DcsRecord record, GenerationKeys current, GenerationKeys old) =>
+        record switch
+        {
+            DcsRecord.Initialize => current.Initialize == old.Initialize,
+            DcsRecord.Timelines => current.Timelines == old.Timelines,
+            DcsRecord.Sync => current.Sync == old.Sync,
+
+            // A commit only deletes the other keys.
+            DcsRecord.Status => current.Status is not null || old.Status is null,
+            _ => true,
+        };
 }

@@ -21,4 +21,39 @@ public class CutoverTests
         Assert.All(run.Operation.Finished, step => Assert.Null(step.Outcome.Warning));
         Assert.DoesNotContain(run.Commits, ack => ack is { Branch.Generation: > 0, StandbyConfirmations: 0 });
     }
+
+    [Theory]
+    [InlineData(OperationKind.Restore, "initialize")]
+    [InlineData(OperationKind.Restore, "timelines")]
+    [InlineData(OperationKind.Upgrade, "sync")]
+    [InlineData(OperationKind.Upgrade, "status")]
+    [InlineData(OperationKind.Upgrade, "history")]
+    public void RollsBack_WhenTheDcsRefusesAKey(OperationKind kind, string key)
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(kind);
+        run.RunTo(StepAction.Commit);
+        run.Cluster.Etcd.RaftLog.IsReadOnly = path => Path.GetFileName(path) == key;
+        run.RunUntil(() => !run.Operation.IsOpen);
+        Assert.Contains($"the {key} key cannot be changed", run.Operation.Describe(), StringComparison.Ordinal);
+
+        run.Cluster.Etcd.RaftLog.IsReadOnly = null;
+        run.Finish(OperationState.RolledBack);
+    }
+
+    [Fact]
+    public void RollbackReportsTheCause_WhileAChangedKeyCannotBeRestored()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Upgrade);
+        run.RunTo(StepAction.Commit).Cutovers.FailsNext = true;
+        run.RunTo(StepAction.Revert);
+        run.Cluster.Etcd.RaftLog.IsReadOnly = path => Path.GetFileName(path) == "initialize";
+        run.RunFor(30);
+        Assert.Matches("^all servers stay stopped .* the initialize key", run.Operation.Describe());
+        Assert.DoesNotContain(run.Cluster.Nodes, node => node.Server.HasProcesses);
+
+        run.Cluster.Etcd.RaftLog.IsReadOnly = null;
+        run.Finish(OperationState.RolledBack);
+    }
 }

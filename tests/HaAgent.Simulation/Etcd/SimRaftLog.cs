@@ -34,6 +34,13 @@ internal sealed class SimRaftLog
         set => _machine.RefusesWrites = value;
     }
 
+    /// <inheritdoc cref="SimStateMachine.IsReadOnly"/>
+    public Predicate<string>? IsReadOnly
+    {
+        get => _machine.IsReadOnly;
+        set => _machine.IsReadOnly = value;
+    }
+
     /// <summary>Raised for each change of a key, at the time of the commit.</summary>
     public event Action<KeyChange>? KeyChanged;
 

@@ -18,6 +18,9 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
     /// <summary>Simulates an exceeded space quota: puts and lease grants fail, and all other requests work.</summary>
     public bool RefusesWrites { get; set; }
 
+    /// <summary>Simulates a missing permission: a transaction fails if it changes a key that matches.</summary>
+    public Predicate<string>? IsReadOnly { get; set; }
+
     public SimCommandResult Apply(SimCommand command)
     {
         switch (command.Kind)
@@ -63,6 +66,11 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
         if (RefusesWrites && HasPut(transaction))
         {
             return NoSpace();
+        }
+
+        if (IsReadOnly is not null && Changes(transaction, IsReadOnly))
+        {
+            return Error(StatusCode.PermissionDenied, "etcdserver: permission denied");
         }
 
         var response = call?.TryTransact(keyspace) ?? Run(transaction, keyspace.Revision + 1);
@@ -139,4 +147,9 @@ internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
         transaction
             .Success.Concat(transaction.Failure)
             .Any(request => request.RequestPut is not null || (request.RequestTxn is { } nested && HasPut(nested)));
+
+    private static bool Changes(TxnRequest transaction, Predicate<string> matches) =>
+        transaction.Success.Any(request =>
+            (request.RequestPut?.Key ?? request.RequestDeleteRange?.Key) is { } key && matches(key.ToStringUtf8())
+        );
 }
