@@ -28,6 +28,12 @@ public sealed record OperationRecord(
     /// <summary>The members that keep the data from before a restore; null if there are none.</summary>
     public string[]? OldDataOn { get; init; }
 
+    /// <summary>Whether an upgrade still expects its first replica to stream without a base backup.</summary>
+    public bool AwaitsLinkedReplica() =>
+        Last is { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true }
+        && !Last.HasFinished(StepAction.FinishUpgrade)
+        && Last.GetOutcome(StepAction.LinkReplica)?.Warning is null;
+
     public bool IsDrained(NodeName member) => Drained.Contains(member.Value);
 
     public bool IsRestartingReplica(NodeName member) =>

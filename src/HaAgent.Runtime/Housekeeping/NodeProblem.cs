@@ -13,6 +13,7 @@ using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.FindingCatalog;
@@ -109,7 +110,10 @@ internal static class NodeProblem
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
         }
 
-        if (view.Postgres.UnarchivedWalFiles is > 0 and var count && !view.IsCuttingOver())
+        // The files cannot be archived while a cutover keeps all servers stopped.
+        var awaitsPrimary =
+            view.IsCuttingOver() && view.Cluster?.Operations.Last?.HasFinished(StepAction.StartPrimary) != true;
+        if (view.Postgres.UnarchivedWalFiles is > 0 and var count && !awaitsPrimary)
         {
             yield return ArchiveIncomplete.Critical(
                 $"{count} WAL file(s) from its time as primary are not archived yet",
@@ -370,8 +374,8 @@ internal static class NodeProblem
             return ReportSenders(CommitsBlocked, $"the synchronous standby {stalled} confirms no WAL");
         }
 
-        // A cutover has announced that commits wait for the first replica.
-        if (SyncPolicy.AreCommitsBlocked(view) == true && !view.IsCuttingOver())
+        // An upgrade makes commits wait briefly for the first replica, even without synchronous_mode_strict.
+        if (SyncPolicy.AreCommitsBlocked(view) == true && view.Cluster?.Operations.AwaitsLinkedReplica() != true)
         {
             const string Cause =
                 "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";

@@ -59,17 +59,15 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
             {
                 Tags = settings.Tags.WithNoLoadBalance(),
             },
-            { Last: { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true } upgrade }
-                when !upgrade.HasFinished(StepAction.FinishUpgrade) && AwaitsStandby(cluster, upgrade) => settings with
+            { } record when record.AwaitsLinkedReplica() && HasSyncCandidate(cluster) => settings with
             {
                 Sync = settings.Sync with { IsStrict = true },
             },
             _ => settings,
         };
 
-    private static bool AwaitsStandby(ClusterState cluster, ClusterOperation upgrade) =>
-        upgrade.GetOutcome(StepAction.LinkReplica)?.Warning is null
-        && cluster.Members.Any(other =>
+    private static bool HasSyncCandidate(ClusterState cluster) =>
+        cluster.Members.Any(other =>
             other.Name != cluster.LeaderName && other.Tags is { NoSync: false, NoStream: false, SyncPriority: > 0 }
         );
 

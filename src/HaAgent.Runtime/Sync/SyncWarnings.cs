@@ -32,10 +32,11 @@ internal sealed class SyncWarnings(ILogger logger)
 
     public void Update(NodeView view)
     {
-        if (SyncPolicy.AreCommitsBlocked(view) is { } isBlocked && isBlocked != _areCommitsBlocked)
+        var isPlanned = view.Cluster?.Operations.AwaitsLinkedReplica() == true;
+        if (!isPlanned && SyncPolicy.AreCommitsBlocked(view) is { } isBlocked && isBlocked != _areCommitsBlocked)
         {
             _areCommitsBlocked = isBlocked;
-            if (isBlocked && !view.IsCuttingOver())
+            if (isBlocked)
             {
                 SyncLog.CommitsDelayed(logger);
             }
