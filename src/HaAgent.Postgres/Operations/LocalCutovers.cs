@@ -34,7 +34,7 @@ public sealed class LocalCutovers
             && PostgresVersion.OfDataDirectory(_context.DataDirectory).Major < last.Request.Version
         )
         {
-            _context.Configuration.UpgradedPrograms.Set(last.Request.Version, directory: null);
+            _context.Configuration.SetUpgradedPrograms(last.Request.Version, directory: null);
         }
 
         var inUse = last is { IsOpen: true } or { CanContinue: true } ? last.Generation : 0;

@@ -174,7 +174,7 @@ internal sealed class MajorUpgrade(
 
     private async Task PrepareAsync(CancellationToken cancellationToken)
     {
-        context.Configuration.UpgradedPrograms.Set(programs.Version.Major, programs.BinDirectory);
+        context.Configuration.SetUpgradedPrograms(programs.Version.Major, programs.BinDirectory);
         if (operation.Request.Member == context.Options.Name)
         {
             await _exchange.DeleteAsync();

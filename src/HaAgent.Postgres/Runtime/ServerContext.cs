@@ -32,6 +32,7 @@ internal sealed class ServerContext : IDisposable
         Log = log;
         PostmasterLog = postmasterLog;
         _configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
+        _configuration.RefreshBinDirectory();
         Events = new KernelEvents();
         Disk = new DiskThread(clock);
         Runner = new ProcessRunner(clock);
@@ -113,7 +114,11 @@ internal sealed class ServerContext : IDisposable
 
     public void Configure(PostgresOptions options, JsonObject dynamicConfig)
     {
-        _configuration = PostgresEffectiveConfiguration.Build(Options.WithReloaded(options), dynamicConfig);
+        _configuration = PostgresEffectiveConfiguration.Build(
+            Options.WithReloaded(options),
+            dynamicConfig,
+            _configuration
+        );
         lock (_reported)
         {
             _reported.Clear();

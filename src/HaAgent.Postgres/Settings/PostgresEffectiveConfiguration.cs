@@ -46,7 +46,7 @@ public sealed class PostgresEffectiveConfiguration
         "help",
     ];
 
-    private volatile string? _binDirectory;
+    private readonly UpgradedPrograms _programs;
     private readonly JsonObject _merged;
     private readonly ImmutableSortedDictionary<string, string> _parameters;
 
@@ -55,7 +55,8 @@ public sealed class PostgresEffectiveConfiguration
         JsonObject merged,
         SyncSettings sync,
         bool hasLogicalSlots,
-        JsonObject? standbyCluster
+        JsonObject? standbyCluster,
+        UpgradedPrograms programs
     )
     {
         HasLogicalSlots = hasLogicalSlots;
@@ -63,6 +64,7 @@ public sealed class PostgresEffectiveConfiguration
         var warnings = new List<string>();
         Local = local;
         _merged = merged;
+        _programs = programs;
         var parameters = ReadParameters(merged["parameters"], warnings);
         var standby = ReadMap(standbyCluster);
         RecoveryConf = ExtractRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
@@ -161,9 +163,9 @@ public sealed class PostgresEffectiveConfiguration
     public ImmutableArray<string> RewindArguments { get; }
 
     /// <summary><c>postgresql.bin_dir</c>, or the directory that a major upgrade has put in its place.</summary>
-    public string BinDirectory => _binDirectory ??= UpgradedPrograms.FindDirectory();
+    public string BinDirectory => _programs.FindDirectory(ConfiguredBinDirectory);
 
-    internal UpgradedPrograms UpgradedPrograms => new(Local, Read(ServerSchema.BinDirectory) ?? "");
+    private string ConfiguredBinDirectory => Read(ServerSchema.BinDirectory) ?? "";
 
     public string Database => Read(ServerSchema.Database);
 
@@ -199,7 +201,12 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>The <c>proxy_url</c> that is published in the member key, or null if no proxy is configured.</summary>
     public string? ProxyUrl => Local.ProxyAddress is { } proxy ? BuildUrl(proxy) : null;
 
-    public static PostgresEffectiveConfiguration Build(PostgresOptions local, JsonObject dynamicConfig)
+    /// <param name="previous">Passes on what is known about <see cref="BinDirectory"/>, to avoid a disk read.</param>
+    public static PostgresEffectiveConfiguration Build(
+        PostgresOptions local,
+        JsonObject dynamicConfig,
+        PostgresEffectiveConfiguration? previous = null
+    )
     {
         ArgumentNullException.ThrowIfNull(local);
         ArgumentNullException.ThrowIfNull(dynamicConfig);
@@ -208,7 +215,8 @@ public sealed class PostgresEffectiveConfiguration
             EffectivePostgresql.Merge(dynamicConfig, local.Section),
             SyncSettings.Read(dynamicConfig),
             PermanentSlot.HasLogicalSlots(dynamicConfig),
-            StandbyCluster.FindSection(dynamicConfig)
+            StandbyCluster.FindSection(dynamicConfig),
+            previous?._programs ?? new(local)
         );
     }
 
@@ -284,8 +292,12 @@ public sealed class PostgresEffectiveConfiguration
         return file;
     }
 
-    /// <summary>Call this when the version of the data may have changed. Blocks on the disk.</summary>
-    internal void RefreshBinDirectory() => _binDirectory = UpgradedPrograms.FindDirectory();
+    /// <inheritdoc cref="UpgradedPrograms.Refresh"/>
+    internal void RefreshBinDirectory() => _programs.Refresh();
+
+    /// <inheritdoc cref="UpgradedPrograms.Set"/>
+    internal void SetUpgradedPrograms(int major, string? directory) =>
+        _programs.Set(ConfiguredBinDirectory, major, directory);
 
     private void WarnAboutSocketDirectories(List<string> warnings)
     {
