@@ -199,8 +199,10 @@ public sealed class CutoverSteps(
             ? new()
             : throw new StepFailedException(Failure, FailureCause.Quote(FindStartError(last) ?? ""));
 
+        // A restored DCS can bring this step back after another member has taken over the new data.
         static bool IsServing(NodeStatus status) =>
-            status is { State: PostgresState.Running, Postgres.InRecovery: false };
+            status is { State: PostgresState.Running, Postgres.InRecovery: false }
+            || (status.Cluster?.LeaderMember is { IsRunning: true } leader && leader.Name != status.Name);
 
         static string? FindStartError(NodeStatus status) =>
             status.Findings.FirstOrDefault(finding => finding.Kind == FindingCatalog.StartFailed) is { } failed

@@ -56,4 +56,27 @@ public class CutoverTests
         run.Cluster.Etcd.RaftLog.IsReadOnly = null;
         run.Finish(OperationState.RolledBack);
     }
+
+    [Theory]
+    [InlineData(OperationKind.Restore)]
+    [InlineData(OperationKind.Upgrade)]
+    public void ResumeStopsNoServer_WhenARestoredDcsHasBroughtTheCutoverBack(OperationKind kind)
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(kind);
+        run.RunTo(StepAction.StartPrimary);
+        var snapshot = run.Cluster.Etcd.Keyspace.TakeSnapshot();
+        run.Finish(OperationState.Succeeded);
+        run.SwitchOver();
+        run.Cluster.Etcd.Faults.Restore(snapshot, keepsClusterId: true);
+        run.RunFor(60);
+        Assert.True(run.Operation.CanContinue);
+        var servers = run.Cluster.Nodes.Select(node => node.Server.Instance!).ToList();
+
+        run.Resume();
+
+        run.RunUntil(() => !run.Operation.IsOpen);
+        Assert.All(servers, server => Assert.True(server.IsAlive));
+        run.Finish(OperationState.Succeeded);
+    }
 }
