@@ -18,6 +18,9 @@ public sealed class BackupSchedule
         (BackupScheduleSchema.Verify, new(OperationKind.Verify)),
     ];
 
+    /// <summary>How long a run waits for the operator to resume a failed cutover, whose record it replaces.</summary>
+    private static readonly TimeSpan ResumeTimeout = TimeSpan.FromDays(1);
+
     /// <summary>When this agent first saw each entry. That stands in for the last run of a new entry.</summary>
     private List<ScheduledRun> _seen = [];
 
@@ -35,9 +38,12 @@ public sealed class BackupSchedule
             select (entry.Request, Last: last, DueAt: cron.GetNextOccurrence(last.At, TimeZoneInfo.Utc))
         ).ToList();
         _seen = entries.ConvertAll(entry => entry.Last);
+        var delay = cluster.Operations.Last is { State: OperationState.Failed, CanContinue: true }
+            ? ResumeTimeout
+            : TimeSpan.Zero;
         var due =
             from entry in entries
-            where entry.DueAt <= now
+            where entry.DueAt <= now - delay
             orderby entry.DueAt
             select OperationTransitions.Start(cluster, entry.Request, now) with
             {

@@ -24,6 +24,21 @@ public class BackupScheduleTests
         Assert.Null(schedule.FindDue(cluster, Configure("0 3 * * *"), Noon.AddDays(2)));
     }
 
+    [Theory]
+    [InlineData(OperationState.Failed, 37, false)]
+    [InlineData(OperationState.Failed, 38, true)]
+    [InlineData(OperationState.Aborted, 14, true)]
+    public void WaitsOneDay_WhenAFailedCutoverCanBeResumed(OperationState state, int hours, bool isDue)
+    {
+        FinishedStep[] finished = [new(new(StepAction.Commit, "a"), new())];
+        var upgrade = new ClusterOperation(new(OperationKind.Upgrade), Noon, ["a"], finished) { State = state };
+        var cluster = new ClusterState { Operations = OperationRecord.None with { Last = upgrade } };
+        var (schedule, config) = (new BackupSchedule(), Configure("0 2 * * *"));
+        Assert.Null(schedule.FindDue(cluster, config, Noon));
+
+        Assert.Equal(isDue, schedule.FindDue(cluster, config, Noon.AddHours(hours)) is not null);
+    }
+
     private static JsonObject Configure(string expression) =>
         new() { ["haagent"] = new JsonObject { ["backup_schedule"] = new JsonObject { ["full"] = expression } } };
 }
