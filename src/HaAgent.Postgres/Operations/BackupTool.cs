@@ -35,6 +35,8 @@ public sealed partial class BackupTool
 
     internal bool UsesPgBackRest => FindPgBackRest() is not null;
 
+    internal bool RestoresWithPgBackRest => BackupSchema.Restore.Read(_settings) is null;
+
     /// <summary>The cluster whose backups are listed; null for that of the data directory.</summary>
     internal string? SystemIdentifier { get; set; }
 
@@ -120,7 +122,7 @@ public sealed partial class BackupTool
         CancellationToken cancellationToken
     )
     {
-        var json = BackupSchema.Restore.Read(_settings) is null
+        var json = RestoresWithPgBackRest
             ? await QueryAsync([$"--set={backup.Label}", "info"], cancellationToken)
             : "[]";
         return JsonInput
@@ -186,7 +188,7 @@ public sealed partial class BackupTool
     internal string? GetWalCommand(string directory)
     {
         string[] options = ["--no-archive-async", $"--pg1-path={directory}", "archive-get"];
-        return BackupSchema.Restore.Read(_settings) is null
+        return RestoresWithPgBackRest
             ? string.Join(' ', PgBackRest.Concat(options).Select(ShellArguments.Quote))
                 + " %f %p || exit $(($? == 1 ? 1 : 126))"
             : null;

@@ -123,6 +123,13 @@ internal sealed class PointInTimeRestore : ICutoverData
 
     private async Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
+        if (_target.End && !_isInspected && !_tool.RestoresWithPgBackRest)
+        {
+            throw new StepFailedException(
+                "without pgBackRest, a read error looks like the end of the archive; add --inspect, and check where the data ends"
+            );
+        }
+
         _exchange.CheckLayout();
         var backup = BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster)[0];
         var control = await _context.ControlData.ReadAsync(cancellationToken);
