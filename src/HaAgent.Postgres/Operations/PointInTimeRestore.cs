@@ -288,7 +288,8 @@ internal sealed class PointInTimeRestore : ICutoverData
         _restored.DescribeExit(
             _target.Name is not null
                 ? "the restore point was not found; check its name, --timeline and the WAL archive"
-                : "the WAL archive ends or has a gap before the target; check the target, or use --to-end"
+                : "the WAL archive ends or has a gap before the target; check the target, or use --to-end",
+            "a tablespace was created between the backup and the target; choose an earlier target, or see docs/operate/restore.md#create-the-cluster-again-from-a-backup"
         );
 
     /// <summary>Takes the operator's files from the backup, for a member that has lost its data directory.</summary>

@@ -125,7 +125,10 @@ public sealed class RestoreTest
         {
             if (file is null)
             {
-                throw restored.DescribeExit("the WAL archive has a gap; run haagentctl backup create");
+                throw restored.DescribeExit(
+                    "the WAL archive has a gap; run haagentctl backup create",
+                    "a tablespace is newer than the last backup; run haagentctl backup create"
+                );
             }
 
             DiskSpace.Require(bytes: 0, SpaceRemedy, _root);

@@ -82,12 +82,12 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
     }
 
     /// <param name="missedTarget">The cause and the remedy if the WAL has ended too early.</param>
-    public StepFailedException DescribeExit(string missedTarget)
+    /// <param name="newTablespace">The cause and the remedy if the WAL creates a tablespace.</param>
+    public StepFailedException DescribeExit(string missedTarget, string newTablespace)
     {
         var cause = server.Log switch
         {
-            var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) =>
-                "a tablespace is newer than the last backup; run haagentctl backup create",
+            var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) => newTablespace,
             var log when log.Contains("could not restore file", StringComparison.Ordinal) =>
                 "the WAL archive cannot be read",
             var log when log.Contains("recovery ended before", StringComparison.Ordinal) => missedTarget,

@@ -176,7 +176,9 @@ public sealed class CutoverSteps(
         return new(Lsn: checkpoint.Lsn.Value)
         {
             Keys = GenerationKeyWriter.Create(generation, Cluster.Sync.IsActive),
-            Note = IsUpgrade ? null : $"The discarded commits remain in the archive, on timeline {abandoned.Timeline}.",
+            Note = IsUpgrade
+                ? null
+                : $"The discarded commits are on timeline {abandoned.Timeline}. Only those that were archived can be restored again.",
         };
     }
 
