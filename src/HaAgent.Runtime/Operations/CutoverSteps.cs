@@ -28,6 +28,7 @@ public sealed class CutoverSteps(
 {
     private const int ReinitAttempts = 10;
     private const int MaxAbandonedTimelines = 10;
+    private static readonly TimeSpan FirstStandbyTimeout = TimeSpan.FromSeconds(30);
 
     private readonly GenerationKeyWriter _keys = new(dcs, clock);
 
@@ -239,7 +240,10 @@ public sealed class CutoverSteps(
                 await member.ReadDirectoryAsync(cancellationToken);
             }
 
-            await member.CatchUpAsync(operation, cancellationToken);
+            // Synchronous commits wait for this step. A replica that streams before its rebuild is still not copied.
+            var blocksCommits = Cluster.Sync.IsActive && Cluster.Operations.AwaitsLinkedReplica();
+            var timeout = blocksCommits ? FirstStandbyTimeout : LocalMember.Timeout;
+            await member.CatchUpAsync(operation, timeout, cancellationToken);
             return new();
         }
         catch (StepFailedException e)

@@ -26,7 +26,7 @@ public sealed class LocalMember(
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DelayedReplicaWait = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public NodeStatus Status => statuses.Latest ?? throw new StepFailedException("the agent is starting");
 
@@ -51,10 +51,14 @@ public sealed class LocalMember(
     }
 
     /// <summary>Waits until the server has replayed the WAL that the leader had at the time of the call.</summary>
-    public async Task CatchUpAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    public Task CatchUpAsync(ClusterOperation operation, CancellationToken cancellationToken) =>
+        CatchUpAsync(operation, Timeout, cancellationToken);
+
+    /// <param name="timeout">How long the server may make no progress.</param>
+    internal async Task CatchUpAsync(ClusterOperation operation, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = Now;
-        var (leader, target, replayed, deadline) = (NodeName.None, Lsn.Unknown, Lsn.Unknown, Now + Timeout);
+        var (leader, target, replayed, deadline) = (NodeName.None, Lsn.Unknown, Lsn.Unknown, Now + timeout);
         while (!IsLeader)
         {
             if (Status.Cluster?.LeaderMember is { Position.IsKnown: true } current && current.Name != leader)
@@ -72,9 +76,9 @@ public sealed class LocalMember(
             }
 
             var isCopying = Status.View?.Job?.Spec is JobSpec.Discard or JobSpec.BaseBackup;
-            if (isCopying || sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + Timeout > deadline)
+            if (isCopying || sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + timeout > deadline)
             {
-                (replayed, deadline) = (sql?.Replayed ?? replayed, Now + Timeout);
+                (replayed, deadline) = (sql?.Replayed ?? replayed, Now + timeout);
             }
 
             await DelayOrFailAsync(deadline, "the replica does not catch up with the leader", cancellationToken);

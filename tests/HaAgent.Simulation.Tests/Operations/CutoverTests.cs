@@ -79,4 +79,18 @@ public class CutoverTests
         Assert.All(servers, server => Assert.True(server.IsAlive));
         run.Finish(OperationState.Succeeded);
     }
+
+    [Fact]
+    public void UpgradeReleasesCommits_WhenTheLinkedReplicaDoesNotStream()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Upgrade);
+        var replica = run.RunTo(StepAction.LinkReplica).Server;
+        replica.Faults.CannotStart = true;
+        run.RunFor(45);
+        Assert.Contains(run.Commits, ack => ack.Branch.Generation > 0);
+
+        replica.Faults.CannotStart = false;
+        run.Finish(OperationState.Succeeded);
+    }
 }
