@@ -33,7 +33,10 @@ public sealed class LogChecks
         // The last errors of a server that was shut down are those of its sessions and of its WAL receiver.
         var isShutDown =
             reading.Directory
-            is not DataDirectory.Initialized { State: not (ControlState.ShutDown or ControlState.ShutDownInRecovery) };
+            is not (
+                DataDirectory.Unreadable
+                or DataDirectory.Initialized { State: not (ControlState.ShutDown or ControlState.ShutDownInRecovery) }
+            );
 
         // The first run reads messages of unknown age, which only the present state can confirm.
         (LogCondition Condition, bool Holds)[] conditions =
