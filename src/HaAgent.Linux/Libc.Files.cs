@@ -75,10 +75,10 @@ public static unsafe partial class Libc
     public static partial nint pwrite(int descriptor, ReadOnlySpan<byte> buffer, nuint size, long offset);
 
     /// <summary>link(2). Returns 0, or -1 on failure.</summary>
-    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     public static partial int link(string existingPath, string newPath);
 
-    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     public static partial int rename(string existingPath, string newPath);
 
     /// <summary>unlink(2). Returns 0, or -1 on failure.</summary>
