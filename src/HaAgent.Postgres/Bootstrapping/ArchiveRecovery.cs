@@ -1,5 +1,4 @@
 using HaAgent.Guard.Linux;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
@@ -116,14 +115,8 @@ internal sealed class ArchiveRecovery(ServerContext context)
     /// <summary>A hot standby needs limits at least as high as those of the server that was backed up.</summary>
     private async Task<List<string>> GetHotStandbyArgumentsAsync(FilePlan plan, CancellationToken cancellationToken)
     {
-        var limits = await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
-        return
-        [
-            "--hot_standby=on",
-            .. limits
-                .Where(limit => limit.Value > ValueParsers.ParseInteger(plan.Parameters.Values[limit.Key]))
-                .Select(limit => $"--{limit.Key}={limit.Value}"),
-        ];
+        var limits = await context.ControlData.ReadHigherLimitsAsync(plan.Parameters.Values, cancellationToken);
+        return ["--hot_standby=on", .. limits.Select(limit => $"--{limit.Key}={limit.Value}")];
     }
 
     private void ReportServerMessage(string line)

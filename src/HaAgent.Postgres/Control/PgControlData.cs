@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
@@ -60,6 +61,16 @@ internal sealed class PgControlData(
         }
 
         return limits;
+    }
+
+    /// <summary>Returns the primary's limits that are higher than those in <paramref name="parameters"/>.</summary>
+    public async Task<List<KeyValuePair<string, long>>> ReadHigherLimitsAsync(
+        IReadOnlyDictionary<string, string> parameters,
+        CancellationToken cancellationToken
+    )
+    {
+        var limits = await ReadPrimaryLimitsAsync(cancellationToken);
+        return [.. limits.Where(limit => limit.Value > ValueParsers.ParseInteger(parameters[limit.Key]))];
     }
 
     /// <summary>

@@ -7,6 +7,7 @@ using HaAgent.Model.Values;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Operations;
 
@@ -221,7 +222,9 @@ public sealed partial class BackupTool
                 DateTimeOffset.FromUnixTimeSeconds(backup.GetInteger("timestamp", "stop") ?? 0),
                 backup.GetText("type") ?? "",
                 backup.GetInteger("info", "size") ?? 0,
-                backup.GetText("archive", "stop") is { Length: 24 } segment ? Convert.ToUInt32(segment[..8], 16) : 0,
+                backup.GetText("archive", "stop") is { Length: 24 } segment
+                    ? WalSegment.ParseTimeline(segment).Value
+                    : 0,
                 Lsn.TryParse(backup.GetText("lsn", "stop"), out var lsn) ? lsn.Value : 0
             )
             {

@@ -228,12 +228,8 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// <returns>Whether a limit was too low.</returns>
     private async Task<bool> RaiseLimitsAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
     {
-        var limits = await new PgControlData(
-            _context.Runner,
-            () => _context.Configuration,
-            _server.Data
-        ).ReadPrimaryLimitsAsync(cancellationToken);
-        var higher = limits.Where(limit => limit.Value > ValueParsers.ParseInteger(values[limit.Key])).ToList();
+        var control = new PgControlData(_context.Runner, () => _context.Configuration, _server.Data);
+        var higher = await control.ReadHigherLimitsAsync(values, cancellationToken);
         higher.ForEach(limit => values[limit.Key] = $"{limit.Value}");
         return higher.Count > 0;
     }

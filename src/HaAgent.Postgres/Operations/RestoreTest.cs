@@ -42,7 +42,8 @@ public sealed class RestoreTest
     }
 
     /// <summary>Checks that there is a backup, and room for it. Changes nothing.</summary>
-    public async Task CheckAsync(CancellationToken cancellationToken)
+    /// <returns>The latest backup.</returns>
+    public async Task<BackupInfo> CheckAsync(CancellationToken cancellationToken)
     {
         if (await _tool.ListAsync(cancellationToken) is not [.., var latest])
         {
@@ -50,6 +51,7 @@ public sealed class RestoreTest
         }
 
         DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
+        return latest;
     }
 
     /// <summary>On the primary, creates a restore point and waits until its WAL is archived.</summary>
@@ -79,16 +81,11 @@ public sealed class RestoreTest
     public async Task RunAsync(string restorePoint, CancellationToken cancellationToken)
     {
         await CleanUpAsync();
-        await CheckAsync(cancellationToken);
+        var latest = await CheckAsync(cancellationToken);
         try
         {
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
-            await _tool.RestoreAsync(
-                _server.Data,
-                (await _tool.ListAsync(cancellationToken))[^1],
-                tablespaces: [],
-                cancellationToken
-            );
+            await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
             await RunQueryAsync(cancellationToken);
         }

@@ -61,8 +61,7 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
         var values = server.GetNeededParameters();
         values["restore_command"] = tool.GetWalCommand(server.Data)
             ?? ConfReader.Read(Path.Join(server.Data, SavedAutoConf)).FindEffective("restore_command")?.Value
-            ?? context.Configuration.RecoveryConf.GetValueOrDefault("restore_command")
-            ?? context.ReadConfFiles().FindEffective("restore_command")?.Value
+            ?? context.FindRestoreCommand()
             ?? "";
         values["recovery_target_timeline"] = ChooseTimeline(target.Timeline);
         var (name, value) = target switch

@@ -211,14 +211,12 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
     private async Task CheckArchiveAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
         const string Remedy = "put $(cat PG_VERSION) into the archive's path in archive_command and restore_command";
-        var files = context.ReadConfFiles();
-        var template = context.Configuration.RecoveryConf.GetValueOrDefault("restore_command")
-            ?? files.FindEffective("restore_command")?.Value;
+        var template = context.FindRestoreCommand();
         if (string.IsNullOrEmpty(template))
         {
             if (
                 cluster.LastPrimaryTimeline.Value > 1
-                && files.FindEffective("archive_command")?.Value is [_, ..] command
+                && context.ReadConfFiles().FindEffective("archive_command")?.Value is [_, ..] command
                 && !command.Contains("PG_VERSION", StringComparison.Ordinal)
             )
             {

@@ -231,6 +231,11 @@ internal sealed class ServerContext : IDisposable
             .. ConfReader.Read(Path.Combine(DataDirectory, "postgresql.auto.conf")),
         ];
 
+    /// <summary>Returns the <c>restore_command</c> of the agent's settings or the server's files, or null.</summary>
+    public string? FindRestoreCommand() =>
+        Configuration.RecoveryConf.GetValueOrDefault("restore_command")
+        ?? ReadConfFiles().FindEffective("restore_command")?.Value;
+
     public void Dispose()
     {
         Sessions.Dispose();
