@@ -62,6 +62,10 @@ public sealed record ClusterOperation(
 
     public bool HasFinished(StepAction action) => Finished.Any(finished => finished.Step.Action == action);
 
+    /// <summary>Returns the outcome of the step, or null if it has not finished.</summary>
+    public StepOutcome? GetOutcome(OperationStep step) =>
+        Array.FindLast(Finished, finished => finished.Step == step)?.Outcome;
+
     /// <summary>Returns the outcome of the member's latest step, or null if it has had none.</summary>
     public StepOutcome? GetOutcome(string member) =>
         Array.FindLast(Finished, finished => finished.Step.Member == member)?.Outcome;

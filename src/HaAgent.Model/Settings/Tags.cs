@@ -25,6 +25,9 @@ public sealed record Tags
     public NodeName ReplicateFrom { get; init; } = NodeName.None;
     public bool NoStream { get; init; }
 
+    /// <summary>Whether a replica with these tags streams, and may be chosen as a synchronous standby.</summary>
+    public bool AllowsSync => !NoSync && !NoStream && SyncPriority > 0;
+
     /// <summary>
     /// The tags as published in the member key: a JSON object, which is <c>{}</c> if there are no tags.
     /// </summary>

@@ -24,8 +24,8 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
     protected IEnumerable<string> Followers =>
         from member in Cluster.Members
         where member.Name.Value != NewPrimary && Operation.Members.Contains(member.Name.Value)
-        orderby member.Tags.NoStream, !member.Tags.ReplicateFrom.IsNone, member.Tags.NoSync
-            || member.Tags.SyncPriority <= 0, member.Tags.NoFailover
+        let tags = member.Tags
+        orderby tags.NoStream, !tags.ReplicateFrom.IsNone, !tags.AllowsSync, tags.NoFailover
         select member.Name.Value;
 
     /// <summary>
@@ -108,6 +108,6 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
                 or StepAction.PrepareUpgrade
                 or StepAction.LinkReplica
                 or StepAction.Rebuild
-            ? Operation.Finished.Any(finished => finished.Step == step)
+            ? Operation.GetOutcome(step) is not null
             : Operation.HasFinished(step.Action);
 }

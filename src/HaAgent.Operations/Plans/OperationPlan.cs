@@ -96,7 +96,7 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         replica is { IsRunning: true, Tags.NoFailover: false } && (!cluster.Sync.IsActive || CanBeSynchronous(replica));
 
     protected bool CanBeSynchronous(Member replica) =>
-        replica is { IsRunning: true, Tags: { NoSync: false, NoStream: false, SyncPriority: > 0 } }
+        replica is { IsRunning: true, Tags.AllowsSync: true }
         && !Replicas.Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
 
     protected string? FindPatroni() =>

@@ -39,9 +39,7 @@ internal sealed class UpgradePlan(ClusterState cluster, ClusterOperation operati
             select new OperationStep(action, member);
         var replicas = (
             from member in Followers
-            orderby !Operation.Finished.Any(finished =>
-                finished.Step == new OperationStep(StepAction.LinkReplica, member)
-            )
+            orderby Operation.GetOutcome(new OperationStep(StepAction.LinkReplica, member)) is null
             from action in new[] { StepAction.LinkReplica, StepAction.Rebuild }
             select new OperationStep(action, member)
         ).ToList();

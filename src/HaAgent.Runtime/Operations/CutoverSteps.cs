@@ -255,10 +255,8 @@ public sealed class CutoverSteps(
     /// <returns>False if the leader has changed.</returns>
     private async Task<bool> RebuildAsync(CancellationToken cancellationToken)
     {
-        var wasLinked = operation.Finished.Any(finished =>
-            finished.Step == new OperationStep(StepAction.LinkReplica, member.Status.Name.Value)
-            && finished.Outcome.Warning is null
-        );
+        var link = new OperationStep(StepAction.LinkReplica, member.Status.Name.Value);
+        var wasLinked = operation.GetOutcome(link) is { Warning: null };
         var hasNewData =
             HasJoined(member.Status)
             && (wasLinked || member.IsLeader || await member.ProbeAsync(cancellationToken) is { IsStreaming: true });

@@ -67,9 +67,7 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
         };
 
     private static bool HasSyncCandidate(ClusterState cluster) =>
-        cluster.Members.Any(other =>
-            other.Name != cluster.LeaderName && other.Tags is { NoSync: false, NoStream: false, SyncPriority: > 0 }
-        );
+        cluster.Members.Any(other => other.Name != cluster.LeaderName && other.Tags.AllowsSync);
 
     private async Task<StepOutcome?> ApplyChangesAsync(ClusterOperation operation, CancellationToken cancellationToken)
     {
