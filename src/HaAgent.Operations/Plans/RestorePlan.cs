@@ -9,7 +9,7 @@ namespace HaAgent.Operations.Plans;
 internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operation) : CutoverPlan(cluster, operation)
 {
     public override string PointOfNoReturn =>
-        $"The new generation. {NewPrimary} keeps its old data until haagentctl restore --discard-old.";
+        $"The switch of the DCS keys to the new data. {NewPrimary} keeps its old data until haagentctl restore --discard-old.";
 
     /// <summary>
     /// Prefers a replica, so that the primary is not slowed down, and then the most complete old data.

@@ -65,7 +65,10 @@ internal static class CatalogArchive
         }
     }
 
-    /// <summary>No WAL creates a map without entries or the data of an unlogged relation.</summary>
+    /// <summary>
+    /// A standby may lack the free space map and the visibility map of a relation, which are not fully WAL-logged.
+    /// Of an unlogged relation, it has only the init fork.
+    /// </summary>
     private static bool MayBeMissingOnStandby(string path) =>
         Path.GetFileName(path).Contains('_', StringComparison.Ordinal)
         || File.Exists(Path.ChangeExtension(path, null) + "_init");

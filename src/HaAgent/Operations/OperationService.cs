@@ -151,7 +151,7 @@ internal sealed partial class OperationService : BackgroundService
                 await Backups.CheckAsync(cancellationToken);
                 return new();
             case StepAction.Backup:
-                // pgBackRest refuses the links that stand in for such files.
+                // Until such WAL is archived, pg_wal has symbolic links to it, which pgBackRest refuses.
                 await _member.WaitAsync(
                     "WAL from before the promotion is not archived",
                     status => status.Postgres.UnarchivedWalFiles == 0,
