@@ -6,6 +6,13 @@ namespace HaAgent.Linux;
 public static unsafe partial class LibCrypto
 {
     private const string LibraryName = "libcrypto.so.3";
+    private const string OlderLibraryName = "libcrypto.so.1.1";
+
+    // Like the runtime, fall back to OpenSSL 1.1. A result of 0 selects the default search.
+    static LibCrypto() =>
+        NativeLibrary.SetDllImportResolver(typeof(LibCrypto).Assembly, (name, _, _) =>
+            name == LibraryName && !NativeLibrary.TryLoad(name, out _) ? NativeLibrary.Load(OlderLibraryName) : 0
+        );
 
     /// <summary>Verifies the signature of a certificate revocation list. See X509_CRL_verify(3).</summary>
     /// <param name="list">A DER-encoded <c>CertificateList</c>.</param>
