@@ -31,6 +31,7 @@ public static partial class Libc
     public const int EEXIST = 17;
     public const int ENOSPC = 28;
     public const int EROFS = 30;
+    public const int ENOSYS = 38;
     public const int EOPNOTSUPP = 95;
     public const int EADDRNOTAVAIL = 99;
     public const int ENOBUFS = 105;

@@ -14,6 +14,7 @@ public static unsafe partial class ProcFs
     // Field numbers in /proc/PID/stat; see proc(5).
     private const int StateField = 3;
     private const int ParentField = 4;
+    private const int ThreadCountField = 20;
     private const int StartTimeField = 22;
 
     /// <summary>
@@ -47,9 +48,7 @@ public static unsafe partial class ProcFs
     /// </summary>
     public static ReadOnlySpan<byte> ReadFile(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
-        var path = stackalloc byte[PathBufferSize];
-        FormatPath(pid, name, path);
-        var descriptor = Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC);
+        var descriptor = Open(pid, name);
         if (descriptor < 0)
         {
             return default;
@@ -62,6 +61,17 @@ public static unsafe partial class ProcFs
             return length > 0 ? buffer[..(int)length] : default;
         }
     }
+
+    /// <summary>Opens the entry <paramref name="name"/> in <c>/proc/PID</c>. Returns its descriptor, or -1.</summary>
+    internal static int Open(int pid, ReadOnlySpan<byte> name)
+    {
+        var path = stackalloc byte[PathBufferSize];
+        FormatPath(pid, name, path);
+        return Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC);
+    }
+
+    /// <summary>Whether all threads of the process have exited, and its parent has not reaped it yet.</summary>
+    internal static bool IsZombie(int pid) => GetState(pid) == 'Z' && SumStatFields(pid, ThreadCountField) <= 1;
 
     /// <summary>Returns the state letter of proc(5), such as R or D. It is X if the process has exited.</summary>
     public static char GetState(int pid) =>

@@ -82,8 +82,7 @@ public sealed class GuardProcess : IDisposable
     }
 
     /// <summary>Waits for the guard to exit. Returns false if it is still running after the timeout.</summary>
-    public bool WaitForExit(TimeSpan timeout) =>
-        Poll.Wait((int)_handle.DangerousGetHandle(), Poll.In, (int)timeout.TotalMilliseconds);
+    public bool WaitForExit(TimeSpan timeout) => _handle.WaitForExit(timeout);
 
     public void Kill() => _handle.Send(PidFd.SigKill);
 

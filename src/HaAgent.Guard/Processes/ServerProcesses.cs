@@ -207,7 +207,7 @@ public sealed unsafe class ServerProcesses : IDisposable
         if (descriptor < 0 || !PidFd.Send(descriptor, signal: 0))
         {
             throw new IOException(
-                $"pidfd_open is not permitted ({Marshal.GetLastPInvokeErrorMessage()}): the guard cannot stop PostgreSQL"
+                $"pidfd_open or pidfd_send_signal is unavailable ({Marshal.GetLastPInvokeErrorMessage()}): the guard cannot stop PostgreSQL"
             );
         }
 

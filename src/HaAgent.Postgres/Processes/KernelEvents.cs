@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HaAgent.Guard.Linux;
 using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
@@ -86,9 +87,10 @@ internal sealed class KernelEvents : IDisposable
             polls[i + 1] = new PollFd { Descriptor = watched[i].Descriptor, Events = Libc.POLLIN };
         }
 
+        var timeoutMs = watched.Exists(registration => registration.Descriptor < 0) ? PidFd.ExitCheckIntervalMs : -1;
         fixed (PollFd* first = polls)
         {
-            if (Libc.poll(first, (nuint)polls.Length, -1) <= 0)
+            if (Libc.poll(first, (nuint)polls.Length, timeoutMs) < 0)
             {
                 return; // interrupted by a signal
             }
@@ -102,7 +104,7 @@ internal sealed class KernelEvents : IDisposable
 
         for (var i = 0; i < watched.Count; i++)
         {
-            if (polls[i + 1].ReturnedEvents != 0)
+            if (polls[i + 1].ReturnedEvents != 0 || watched[i].UnpollableProcess?.WaitForExit(TimeSpan.Zero) == true)
             {
                 watched[i].Fire();
             }
@@ -134,7 +136,11 @@ internal sealed class KernelEvents : IDisposable
             handle.DangerousAddRef(ref _referenced);
         }
 
-        public int Descriptor => (int)_handle.DangerousGetHandle();
+        /// <summary>The handle, if it refers to a process whose exit poll(2) cannot report.</summary>
+        public PidFd? UnpollableProcess => PidFd.IsPollable ? null : _handle as PidFd;
+
+        /// <summary>The descriptor for poll(2), which ignores -1.</summary>
+        public int Descriptor => UnpollableProcess is null ? (int)_handle.DangerousGetHandle() : -1;
 
         public void Fire()
         {
