@@ -47,6 +47,7 @@ need_postgresql() {
 need_linker() {
   need clang clang
   need zlib1g-dev /usr/include/zlib.h
+  need zstd zstd
 }
 
 # Consul is downloaded from an older Debian release, whose signature apt verifies.
@@ -107,6 +108,7 @@ need_package_test_tools() {
   need_systemd_host
   need_packaging_tools
   need lintian lintian
+  need patchelf patchelf
   need qemu-user-static qemu-aarch64-static
   need rpmlint rpmlint
 }

@@ -14,7 +14,6 @@ permissions:
 jobs:
   package:
     runs-on: ubuntu-24.04
-    # The programs need the glibc against which they were linked. With Debian 12's, they also run on RHEL 9.
     container: debian:12
     timeout-minutes: 45
     env:

@@ -8,7 +8,7 @@ Group: Productivity/Databases/Servers
 # The dependency generator is not used, because it does not see that the programs load OpenSSL at run time.
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_@GLIBC@)(64bit)
-Requires: libssl.so.3()(64bit)
+Requires: (libssl.so.3()(64bit) or libssl.so.1.1()(64bit))
 Requires: /usr/bin/kill
 Requires: /usr/bin/setsid
 Requires: coreutils

@@ -26,13 +26,13 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     }
 
     /// <summary>Compiles a project to a native executable in <paramref name="output"/>.</summary>
-    public Task PublishNativeAsync(
+    public async Task PublishNativeAsync(
         string project,
         TargetArchitecture target,
         string output,
         CancellationToken cancellation
     ) =>
-        CompileAsync(
+        await CompileAsync(
             [
                 "publish",
                 project,
@@ -48,6 +48,7 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
                 // Use a temporary lock file, because the committed ones do not list the native compiler.
                 "-p:NuGetLockFilePath=obj/publish.lock.json",
                 "-p:PublishAot=true",
+                $"-p:SysRoot={await Sysroot.GetAsync(target, cancellation)}",
                 $"-p:ObjCopyName={target.GetTool("objcopy")}",
                 "-p:IlcTreatWarningsAsErrors=false",
                 "-p:DebugType=none",

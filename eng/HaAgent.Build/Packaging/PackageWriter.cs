@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using HaAgent.Build.Common;
+using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Packaging;
@@ -40,7 +41,7 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
         var control = release
             .ReadTemplate($"deb/{package}/control")
             .Replace("@ARCHITECTURE@", architecture)
-            .Replace("@GLIBC@", $"{build?.Glibc}")
+            .Replace("@GLIBC@", Sysroot.GlibcVersion)
             .Replace("@INSTALLED_SIZE@", $"{files.Sum(file => (file.Length + 1023) / 1024)}");
         tree.AddText("DEBIAN/control", control);
         tree.AddText("DEBIAN/conffiles", release.ReadTemplate($"deb/{package}/conffiles"));
@@ -72,7 +73,7 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
         var spec = release
             .ReadTemplate($"rpm/{package}.spec")
             .Replace("@ROOT@", tree.Root)
-            .Replace("@GLIBC@", $"{build?.Glibc}")
+            .Replace("@GLIBC@", Sysroot.GlibcVersion)
             .Replace("@LICENSES@", string.Join(" AND ", licenses));
         var specFile = tree.Root + ".spec";
         await File.WriteAllTextAsync(specFile, spec, cancellation);

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text.RegularExpressions;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
@@ -7,7 +6,7 @@ using HaAgent.Build.Processes;
 namespace HaAgent.Build.Packaging;
 
 /// <summary>Fills <c>artifacts/packages</c> with the packages, the SBOMs and the checksums.</summary>
-internal sealed partial class Packager(CancellationToken cancellation)
+internal sealed class Packager(CancellationToken cancellation)
 {
     /// <summary>Packages the programs of the last compilation.</summary>
     /// <remarks>The amd64 programs must exist too, because they print the version and the completion scripts.</remarks>
@@ -26,7 +25,7 @@ internal sealed partial class Packager(CancellationToken cancellation)
         var writer = new PackageWriter(release, scope, cancellation);
         foreach (var target in targets)
         {
-            var build = new NativeBuild(target, await FindGlibcAsync(scope, target), BundledPackage.FindAll(target));
+            var build = new NativeBuild(target, BundledPackage.FindAll(target));
             var sbom = Path.Join(Paths.Packages, $"haagent-{release.Version}-linux-{target.Name}.cdx.json");
             await File.WriteAllTextAsync(sbom, Sbom.Render(release, build), cancellation);
             await Task.WhenAll(formats.Select(format => writer.WriteMainPackageAsync(format, build)));
@@ -65,15 +64,6 @@ internal sealed partial class Packager(CancellationToken cancellation)
             scope.RunQuietlyAsync(new Invocation(Path.Join(scope.Directory, name), arguments), cancellation);
     }
 
-    /// <summary>Returns the newest glibc version from which any of the programs uses a symbol.</summary>
-    private async Task<Version> FindGlibcAsync(ProcessScope scope, TargetArchitecture target)
-    {
-        var programs = NativePrograms.Names.Select(name => Path.Join(target.Directory, name));
-        var objdump = new Invocation(target.GetTool("objdump"), ["--private-headers", .. programs]);
-        var headers = await scope.RunQuietlyAsync(objdump, cancellation);
-        return GlibcVersion().Matches(headers).Max(match => Version.Parse(match.Groups[1].Value))!;
-    }
-
     private static void WriteChecksums()
     {
         var lines = new List<string>();
@@ -86,7 +76,4 @@ internal sealed partial class Packager(CancellationToken cancellation)
 
         File.WriteAllLines(Path.Join(Paths.Packages, "SHA256SUMS"), lines);
     }
-
-    [GeneratedRegex(@"GLIBC_(\d+\.\d+)")]
-    private static partial Regex GlibcVersion();
 }

@@ -52,7 +52,11 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([suite], TestSelection.All);
     }
 
-    public Task<int> PackagesAsync(TestSelection selection) => BuildAndRunAsync([Suites.Packages], selection);
+    public async Task<int> PackagesAsync(TestSelection selection)
+    {
+        var sysroot = await Sysroot.GetAsync(TargetArchitecture.Amd64, cancellation);
+        return await BuildAndRunAsync([Suites.Packages.WithVariable("HAAGENT_TEST_SYSROOT", sysroot)], selection);
+    }
 
     public async Task<int> NewestEtcdAsync(TestSelection selection)
     {

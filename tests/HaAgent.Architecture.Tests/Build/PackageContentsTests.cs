@@ -42,7 +42,7 @@ public sealed partial class PackageContentsTests : IDisposable
 
         var completions = PackageContents.Shells.ToDictionary(shell => ("haagentctl", shell), _ => "");
         var release = new Release("1.0.0", "4.0.0", DateTimeOffset.UnixEpoch, completions);
-        var build = new NativeBuild(TargetArchitecture.Amd64 with { Directory = _directory }, new(2, 34), Bundled: []);
+        var build = new NativeBuild(TargetArchitecture.Amd64 with { Directory = _directory }, Bundled: []);
         var tree = new PackageTree(Path.Join(_directory, "package"));
         new PackageContents(release, format, tree).AddMainPackage(build);
         return tree;

@@ -43,6 +43,24 @@ public class PackageFileTests
     }
 
     [Theory(Explicit = true)]
+    [InlineData("amd64")]
+    [InlineData("arm64")]
+    public async Task ProgramsNeedOnlySymbolsOfGlibc228(string architecture)
+    {
+        using var directory = TempDirectory.Create("symbols");
+        var versions = await RunScriptAsync(
+            """
+            tar --extract --file "$1" --directory "$2" --strip-components 1
+            LC_ALL=C readelf --wide --version-info "$2"/bin/* | grep -oP 'Name: \K\S+(?= +Flags)' | sort -u
+            """,
+            Find($"*-linux-{architecture}.tar.gz"),
+            directory.Path
+        );
+
+        Assert.All(versions.Split('\n'), version => Assert.Matches(@"^GLIBC_2\.(1?\d|2[0-8])\b", version));
+    }
+
+    [Theory(Explicit = true)]
     [InlineData("amd64", "linux-x64")]
     [InlineData("arm64", "linux-arm64")]
     public async Task SbomListsRuntimeAndLibraries_ButNoBuildTools(string architecture, string runtime)
