@@ -28,6 +28,7 @@ internal sealed partial class HostSoftware(int postgresMajor, string? consul)
             $"{Path.GetDirectoryName(AgentBinaries.Ctl)}:/opt/ctl",
             $"{Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory())}:/opt/dotnet",
             $"{Path.Join(Checkout.RootDirectory, "systemd")}:/opt/units",
+            $"{Checkout.GetPath("packaging/examples")}:/usr/share/haagent/examples",
             consul is null ? "" : $"{consul}:/usr/bin/consul",
             // A downloaded PostgreSQL finds its libraries by their absolute paths.
             BinDirectorySuffix().Replace(_postgres, ""),

@@ -47,6 +47,16 @@ internal static class DebianRoots
         [[ -e $root/lib ]] || ln -s usr/lib "$root/lib"
         """;
 
+    private const string CreateOldOpenSsl = """
+        debootstrap --variant=minbase --include=libssl1.1 --download-only bullseye "$root/download" "$mirror"
+        dpkg-deb --fsys-tarfile "$root"/download/var/cache/apt/archives/libssl1.1_*.deb |
+          tar --extract --directory "$root" --transform 's,.*/,,' --wildcards '*.so.1.1'
+        rm -r "$root/download"
+        """;
+
+    /// <summary>Returns a directory with the libraries of OpenSSL 1.1.1, from Debian 11.</summary>
+    public static Task<string> GetOldOpenSslAsync() => GetAsync("openssl", CreateOldOpenSsl);
+
     /// <summary>Returns a system with systemd, PostgreSQL, etcd, rpm and Debian's Patroni.</summary>
     public static Task<string> GetHostAsync() => GetAsync("host", CreateHost);
 
@@ -63,7 +73,6 @@ internal static class DebianRoots
     {
         Assert.SkipUnless(ServiceUser.IsRoot, "This test needs root.");
 
-        // The programs need the glibc of the machine that compiled them, so an older release may not run them.
         var isBookworm = (await File.ReadAllLinesAsync("/etc/os-release")).Contains("VERSION_CODENAME=bookworm");
         var suite = isBookworm ? "bookworm" : "trixie";
 

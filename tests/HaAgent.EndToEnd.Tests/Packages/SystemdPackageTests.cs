@@ -104,16 +104,126 @@ public sealed class SystemdPackageTests : IAsyncDisposable
         await AssertUninterruptedAsync(writer, before);
     }
 
+    /// <summary>The leader has the sandbox, and the replica has only the unit.</summary>
+    [Fact]
+    public async Task OnlySandboxBlocksSetuidPrograms_AndItSurvivesCrashAndUpgrade()
+    {
+        await BootAsync();
+        await _host.RunAsync(
+            """
+            apt-get install --yes /packages/haagent_*_amd64.deb
+            install -D -m 644 -t /etc/systemd/system/haagent.service.d /usr/share/haagent/examples/hardening.conf
+            install -m 4755 /usr/bin/touch /usr/local/bin/touch-as-root
+            """
+        );
+        await StartClusterAsync();
+        await _host.RunAsync(
+            """
+            run() { psql -U postgres -p "$1" -c "COPY (SELECT WHERE false) TO PROGRAM '$2'"; }
+            install -d -o postgres /usr/local/archive /etc/pgbouncer/leader /mnt/late
+            mount -t tmpfs tmpfs /mnt/late
+            for command in 'touch-as-root /root/file' 'touch /usr/local/archive/file'; do
+              run 5433 "$command"
+              run 5432 "! $command"
+            done
+            for directory in /etc/pgbouncer/leader /mnt/late /tmp; do
+              run 5432 "touch $directory/file"
+              test -e $directory/file
+            done
+            """
+        );
+        await using (var writer = await StartWriterAsync())
+        {
+            var before = await _host.RunAsync(DescribeServersAndLock);
+            await KillLeaderAgentAsync();
+            await UpgradeDebAsync();
+            await AssertUninterruptedAsync(writer, before);
+        }
+
+        // The guard and the server are now in different mount namespaces.
+        await AssertGuardFencesFrozenLeaderAsync();
+    }
+
+    /// <summary>Imitates RHEL 8: glibc 2.28, OpenSSL 1.1.1, and a kernel without <c>pidfd_open</c>.</summary>
+    [Fact(Explicit = true)]
+    public async Task SupervisesAndFences_WithOldLibrariesAndKernel()
+    {
+        var sysroot = Environment.GetEnvironmentVariable("HAAGENT_TEST_SYSROOT");
+        Assert.SkipWhen(sysroot is null, "This test needs the sysroot. Run \"./build.sh test-packages\".");
+        await BootAsync(
+            $"--bind-ro={sysroot}/lib64:/glibc",
+            $"--bind-ro={await DebianRoots.GetOldOpenSslAsync()}:/ssl"
+        );
+        await _host.RunAsync(
+            """
+            apt-get install --yes /packages/haagent_*_amd64.deb
+            mkdir /etc/systemd/system/haagent{,@}.service.d
+            printf '[Service]\nSystemCallFilter=~pidfd_open:ENOSYS\n' |
+              tee /etc/systemd/system/haagent{,@}.service.d/old-kernel.conf
+            """
+        );
+        await BuiltPackages.RunScriptAsync(
+            "patchelf --set-interpreter /glibc/ld-linux-x86-64.so.2 --force-rpath --set-rpath /glibc:/ssl \"$1\"/haagent*",
+            _host.GetPath("/usr/bin")
+        );
+        await StartClusterAsync();
+        await VerifyLeaderWithRevocationListAsync();
+        var libraries = await _host.RunAsync("cat /proc/$(systemctl show --property MainPID --value haagent)/maps");
+        Assert.All(["/glibc/libc-2.28.so", "/ssl/libcrypto.so.1.1"], name => Assert.Contains(name, libraries));
+        Assert.DoesNotContain("pidfd", await _host.RunAsync("ls -l $(printf '/proc/%s/fd ' $(pgrep haagent)) || true"));
+
+        await _host.RunAsync(
+            "pkill -KILL -x haagent-guard; kill -KILL $(head -n1 /var/lib/postgresql/b/postmaster.pid)"
+        );
+        await _host.WaitUntilAsync("journalctl -u haagent | grep 'Lease guard exited'; pg_isready -p 5433");
+        await _host.WaitUntilAsync(GuardsAndAgentsAreCurrent);
+        await AssertGuardFencesFrozenLeaderAsync();
+    }
+
+    /// <summary>Makes the leader's agent log in with <c>sslcrl</c>, for which it calls OpenSSL directly.</summary>
+    private async Task VerifyLeaderWithRevocationListAsync()
+    {
+        await _host.RunAsync(
+            """
+            cd /etc/haagent
+            openssl req -x509 -noenc -subj /CN=ca -keyout ca.key -out ca.crt
+            openssl req -x509 -noenc -subj /CN=a -CA ca.crt -CAkey ca.key -keyout a.key -out a.crt
+            mkdir demoCA; touch demoCA/index.txt; echo 01 >demoCA/crlnumber
+            openssl ca -gencrl -cert ca.crt -keyfile ca.key -out ca.crl
+            chown postgres a.key a.crt ca.crt ca.crl
+            echo "  parameters: {ssl: on, ssl_cert_file: $PWD/a.crt, ssl_key_file: $PWD/a.key}" >>haagent.yml
+            systemctl reload haagent
+            until psql -U postgres -Atc 'SHOW ssl' | grep -x on; do sleep 1; done
+            sed -i "s|superuser: {|&sslmode: verify-ca, sslrootcert: $PWD/ca.crt, sslcrl: $PWD/ca.crl, |" haagent.yml
+            """
+        );
+        await KillLeaderAgentAsync();
+        await _host.WaitUntilAsync(
+            """
+            psql -U postgres -Atc 'SELECT usename FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE ssl' |
+              grep -x postgres
+            """
+        );
+    }
+
+    private async Task AssertGuardFencesFrozenLeaderAsync()
+    {
+        await _host.RunAsync("pg_isready; systemctl kill --kill-who=main --signal=STOP haagent");
+        await _host.WaitUntilAsync("sleep 1; psql -U postgres -p 5433 -Atc 'SELECT pg_is_in_recovery()' | grep -x f");
+        Assert.Contains("no response", await _host.RunAsync("pg_isready || true"));
+    }
+
     /// <summary>
     /// Boots a Debian system that has only a loopback network, and keeps all changes to its files in memory. The
     /// packages are in its directory <c>/packages</c>. Skips the test without root or without the packages.
     /// </summary>
-    private async Task BootAsync() =>
+    private async Task BootAsync(params string[] options) =>
         await _host.StartAsync([
             $"--bind-ro={BuiltPackages.Directory}:/packages",
             $"--directory={await DebianRoots.GetHostAsync()}",
             "--volatile=overlay",
             "--private-network",
+            .. options,
         ]);
 
     private async Task StartClusterAsync()
