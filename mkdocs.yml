@@ -86,6 +86,7 @@ nav:
       - HAProxy: configure/haproxy.md
       - Floating IP address: configure/floating-ip.md
       - Security: configure/security.md
+      - Move a cluster to TLS: configure/move-to-tls.md
       - Callbacks and custom methods: configure/scripts.md
   - Reference:
       - Settings: reference/settings.md

@@ -3,12 +3,16 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>The commands on a page in <c>docs/deploy</c>.</summary>
+/// <summary>The commands on a page of the manual.</summary>
+/// <param name="name">The path below <c>docs</c>, without the extension.</param>
 internal sealed partial class DeploymentPage(string name)
 {
-    private readonly string _text = File.ReadAllText(Path.Join(Checkout.RootDirectory, $"docs/deploy/{name}.md"));
+    private readonly string _text = File.ReadAllText(Path.Join(Checkout.RootDirectory, $"docs/{name}.md"));
 
-    public bool HasSection(string heading) => _text.Contains($"\n## {heading}\n", StringComparison.Ordinal);
+    /// <summary>The second-level headings, in their order.</summary>
+    public IReadOnlyList<string> Headings => [.. _text.Split("\n## ").Skip(1).Select(text => text.Split('\n')[0])];
+
+    public bool HasSection(string heading) => Headings.Contains(heading);
 
     /// <summary>Returns the shell blocks below a second-level heading, in their order.</summary>
     /// <remarks>The first line of a block names its hosts, as in <c># On db1 and db2:</c>.</remarks>

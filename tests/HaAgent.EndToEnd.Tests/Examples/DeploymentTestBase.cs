@@ -241,7 +241,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
             return report.Faults.Count == 0 && report.GetAnswer("writes") == "yes";
         });
 
-    private void RecordWriteGap(string fault, long since) =>
+    protected void RecordWriteGap(string fault, long since) =>
         TestArtifacts.RecordMeasurement(
             $"example {example}, write gap after {fault}",
             Application.GetLongestInterruption(since).Duration,

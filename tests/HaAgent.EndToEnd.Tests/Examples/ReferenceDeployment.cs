@@ -29,7 +29,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
     private ReferenceDeployment(string name, TestNetwork network, HostSoftware software)
     {
         (_name, _network, _software) = (name, network, software);
-        _page = new DeploymentPage(name);
+        _page = new DeploymentPage($"deploy/{name}");
         _gateway = new ClientGateway(network[GatewayName], _directory.Path);
         Hosts =
         [
@@ -83,7 +83,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
         await RunOnWorkstationAsync($"cp -r {ShellText.Quote(Path.Join(Examples, _name))}/. .");
         foreach (var (_, script) in _page.HasSection(CertificatesSection) ? _page.GetSteps(CertificatesSection) : [])
         {
-            await RunOnWorkstationAsync(script.Replace(InstalledExamples, ShellText.Quote(Examples)));
+            await RunOnWorkstationAsync(script);
         }
 
         await Task.WhenAll(Hosts.Select(PrepareAsync));
@@ -92,12 +92,18 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
 
     /// <summary>Runs each shell block of a section of the page, on all of the block's hosts at the same time.</summary>
     /// <param name="variables">Assignments of the shell variables that the page asks the operator to set.</param>
-    public async Task RunSectionAsync(string heading, string variables = "")
+    /// <param name="page">Another page than that of the example.</param>
+    /// <remarks>A block whose first line ends with "one at a time:" runs on one host after the other.</remarks>
+    public async Task RunSectionAsync(string heading, string variables = "", DeploymentPage? page = null)
     {
-        foreach (var (hosts, script) in _page.GetSteps(heading))
+        foreach (var (hosts, script) in (page ?? _page).GetSteps(heading))
         {
             Assert.NotEmpty(hosts);
-            await Task.WhenAll(hosts.Select(host => this[host].RunAsync($"{variables}\n{script}")));
+            var isSequential = script.Split('\n')[0].EndsWith("one at a time:", StringComparison.Ordinal);
+            foreach (var batch in hosts.Chunk(isSequential ? 1 : hosts.Count))
+            {
+                await Task.WhenAll(batch.Select(host => this[host].RunAsync($"{variables}\n{script}")));
+            }
         }
     }
 
@@ -150,8 +156,10 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
         await host.RunAsync($"{_software.InstallScript}\nsystemctl daemon-reload");
     }
 
-    private async Task RunOnWorkstationAsync(string script)
+    /// <summary>Runs a bash script in the operator's copy of the example.</summary>
+    public async Task RunOnWorkstationAsync(string script)
     {
+        script = script.Replace(InstalledExamples, ShellText.Quote(Examples));
         string[] arguments = ["-euc", $"umask 022; mkdir -p \"$0\"; cd \"$0\"\n{script}", WorkingCopy];
         (await CommandRunner.RunAsync("bash", arguments, Timeout)).EnsureSuccess();
     }

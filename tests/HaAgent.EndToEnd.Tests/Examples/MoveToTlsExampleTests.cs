@@ -1,0 +1,105 @@
+namespace HaAgent.EndToEnd.Tests.Examples;
+
+/// <summary>Runs docs/configure/move-to-tls.md.</summary>
+public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
+{
+    private const string Psql = "PGPASSWORD=change-me-app psql -U app";
+
+    private const string DescribeServerAndLock = """
+        head -n1 /var/lib/postgresql/*/demo/postmaster.pid
+        [[ ! -e /etc/ssl/demo/etcdctl.env ]] || . /etc/ssl/demo/etcdctl.env
+        etcdctl get /service/demo/leader -w fields | grep -E '"(Value|CreateRevision)"'
+        """;
+
+    [Fact]
+    public async Task KeepsLeaderAndWrites_AndFailsOverAfterwards()
+    {
+        await InstallAsync("10.0.0.21:5000");
+        await ApplyTutorialSettingsAsync();
+        var before = await Task.WhenAll(Servers.Select(host => host.RunAsync(DescribeServerAndLock)));
+        var (start, failures) = (TimeProvider.System.GetTimestamp(), Application.FailureCount);
+
+        await FollowPageAsync();
+        await AssertEveryConnectionNeedsTlsAsync();
+
+        await WaitForCommitAsync();
+        RecordWriteGap("the move to TLS", start);
+        Assert.True(Application.FailureCount == failures, Application.LastFailure);
+        Assert.Equal(before, await Task.WhenAll(Servers.Select(host => host.RunAsync(DescribeServerAndLock))));
+
+        await WaitForSynchronousStandbyAsync();
+        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
+        await StopClientsAndAssertSafetyAsync();
+    }
+
+    /// <summary>Synchronous commits and fast health checks expose interruptions that the example would hide.</summary>
+    private async Task ApplyTutorialSettingsAsync()
+    {
+        await Deployment["proxy1"]
+            .RunAsync(
+                """
+                sed -i 's/inter 3s fall 3 rise 2/inter 1s fastinter 250ms fall 2 rise 1/' /etc/haproxy/haproxy.cfg
+                systemctl restart haproxy
+                """
+            );
+        await Deployment["db1"].RunAsync("haagentctl edit-config --force -s synchronous_mode=true");
+        await WaitForSynchronousStandbyAsync();
+        await WaitForCommitAsync();
+    }
+
+    private Task WaitForSynchronousStandbyAsync() =>
+        Deployment["db1"].WaitUntilAsync("sleep 1; haagentctl list | grep 'Sync Standby'");
+
+    private async Task FollowPageAsync()
+    {
+        var page = new DeploymentPage("configure/move-to-tls");
+        await Deployment.RunOnWorkstationAsync(page.GetSteps(page.Headings[0]).Single().Script);
+        foreach (var host in Deployment.Hosts)
+        {
+            await Deployment.RunOnWorkstationAsync($"cp -r {host.Name}/ssl {host.GetPath("/etc")}");
+        }
+
+        foreach (var heading in page.Headings.Skip(1))
+        {
+            await Deployment.RunSectionAsync(heading, page: page);
+
+            // The application keeps its session, so check that a new one can write too.
+            await Deployment["proxy1"].RunAsync($"{Psql} -h 10.0.0.21 -p 5000 -c 'SELECT txid_current()'");
+        }
+    }
+
+    private async Task AssertEveryConnectionNeedsTlsAsync()
+    {
+        var leader = await WaitUntilHealthyAsync();
+        foreach (var host in Servers)
+        {
+            await host.WaitUntilAsync($"{Psql} 'host={host.Address} sslmode=disable' 2>&1 | grep 'no encryption'");
+            await host.RunAsync(
+                $"""
+                cd /etc/ssl/demo
+                for port in 2379 2380 8008; do
+                  openssl s_client -connect {host.Address}:$port -cert host.crt -key host.key \
+                    -CAfile ca.crt -verify_return_error </dev/null
+                done
+                ! etcdctl --endpoints http://{host.Address}:2379,http://127.0.0.1:2379 --command-timeout 2s member list
+                """
+            );
+        }
+
+        foreach (var standby in Servers.Where(host => host != leader))
+        {
+            Assert.Contains(
+                "sslmode=verify-full",
+                await standby.QueryAsync("SELECT conninfo FROM pg_stat_wal_receiver")
+            );
+        }
+
+        Assert.DoesNotContain("http:", await leader.RunAsync(". /etc/ssl/demo/etcdctl.env; etcdctl member list"));
+        await leader.RunAsync(
+            $"""
+            export PGHOSTADDR=10.0.0.21 PGSSLMODE=verify-full PGSSLROOTCERT=/etc/ssl/demo/ca.crt
+            {Psql} -h demo.example.org -p 5000 -c 'SELECT txid_current()'
+            """
+        );
+    }
+}
