@@ -1,0 +1,11 @@
+---
+namespace: haagent
+name: cluster
+# "./build.sh package" sets the version of the bundled packages.
+version: 1.0.0
+readme: README.md
+authors: [The HaAgent authors]
+description: Deploys and maintains a highly available PostgreSQL cluster with HaAgent.
+license: [MIT]
+repository: https://haagent.invalid
+tags: [database, linux, postgresql]

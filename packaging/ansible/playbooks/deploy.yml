@@ -1,0 +1,12 @@
+---
+- name: Create the cluster, or apply the inventory to it
+  hosts: "{{ haagent_group | default('haagent') }}"
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Run the role
+      ansible.builtin.import_role:
+        name: haagent.cluster.haagent
+      vars:
+        ansible_pipelining: true

@@ -1,0 +1,13 @@
+---
+- name: Renew the keys and certificates of all hosts
+  hosts: "{{ haagent_group | default('haagent') }}"
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Run the role
+      ansible.builtin.import_role:
+        name: haagent.cluster.haagent
+      vars:
+        ansible_pipelining: true
+        haagent_renew_certificates: true

@@ -1,0 +1,36 @@
+---
+# meta/argument_specs.yml describes these variables.
+haagent_group: haagent
+haagent_address: ""
+haagent_postgresql: true
+haagent_postgresql_version: ""
+haagent_extra_packages: []
+haagent_data_dir: ""
+haagent_ports: {}
+haagent_parameters: {}
+haagent_pg_hba: [hostssl all all samenet scram-sha-256]
+haagent_users: []
+haagent_databases: []
+haagent_pgbouncer: false
+haagent_pgbouncer_settings: {}
+haagent_haproxy: false
+haagent_floating_ip: ""
+haagent_watchdog: false
+haagent_web: false
+haagent_backup: {}
+haagent_dcs: {}
+haagent_etcd_hosts: []
+haagent_ca_certificate: ""
+haagent_ca_key: ""
+haagent_certificate_days: 825
+haagent_certificate_names: []
+haagent_hardening: true
+haagent_local_config: {}
+haagent_dynamic_config: {}
+haagent_package: ""
+haagent_timeout: 300
+haagent_renew_certificates: false
+haagent_rotate_passwords: false
+haagent_delete_data: ""
+haagent_patroni_service: patroni
+haagent_patroni_config: ""

@@ -1,0 +1,48 @@
+---
+# Nothing in this file changes a host.
+- name: Warn about unknown variables
+  ansible.builtin.debug:
+    msg: "WARNING: These variables are unknown and have no effect: {{ _haagent_unknown | join(', ') }}"
+  vars:
+    _haagent_unknown: >-
+      {{ query('ansible.builtin.varnames', '^haagent_') | difference(_haagent_specs.values() | map(attribute='options') | combine | list) }}
+  when: _haagent_unknown | length > 0
+
+- name: List the running members
+  ansible.builtin.command: "{{ _haagent_ctl }} list --format json"
+  register: _haagent_initial_list
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: "'haagent' in _haagent_host.active"
+
+- name: List the members of etcd
+  ansible.builtin.command: "{{ _haagent_etcdctl }} member list --write-out json"
+  register: _haagent_initial_etcd_list
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: _haagent_host.has_etcd_data
+
+- name: Look for the software watchdog
+  ansible.builtin.command: modprobe --dry-run softdog
+  register: _haagent_softdog
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: _haagent_is_member and haagent_watchdog | bool and not _haagent_host.has_watchdog
+
+- name: Stop if the variables or the hosts have a problem
+  ansible.builtin.fail:
+    msg: "{{ _haagent_problems }} Nothing was changed."
+  vars:
+    _haagent_problems: "{{ lookup('ansible.builtin.template', 'problems.j2').split() | join(' ') }}"
+  when: _haagent_problems != 'Problems:'
+
+- name: Check the existing DCS
+  ansible.builtin.include_tasks: check_dcs.yml
+  when: _haagent_is_member and haagent_dcs | length > 0
+
+- name: Check the shared directory for backups
+  ansible.builtin.include_tasks: check_backup_path.yml
+  when: _haagent_is_member and 'path' in haagent_backup and 'host' not in haagent_backup

@@ -1,0 +1,68 @@
+---
+- name: Configure etcd
+  ansible.builtin.template:
+    src: "{{ item | basename }}.j2"
+    dest: "{{ item }}"
+    mode: "0644"
+  loop: [/etc/haagent/etcd.env, /etc/haagent/tls/etcd-ca.crt]
+  register: _haagent_etcd_configured
+
+- name: Install the command haagent-etcdctl
+  ansible.builtin.template:
+    src: haagent-etcdctl.j2
+    dest: "{{ _haagent_etcdctl }}"
+    mode: "0755"
+
+- name: Start the initial or existing members of etcd
+  ansible.builtin.include_tasks: etcd_start.yml
+  vars:
+    _haagent_etcd_peers: >-
+      {% for name in _haagent_etcd_members %}{{ name }}=https://{{ _haagent_hosts[name].address }}:{{ _haagent_ports.etcd_peer }} {% endfor %}
+  when: _haagent_etcd_is_new or _haagent_host.has_etcd_data
+
+- name: Add the new members of etcd, one at a time
+  ansible.builtin.include_tasks: etcd_join.yml
+  loop: "{{ [] if _haagent_etcd_is_new or ansible_check_mode else _haagent_etcd_members | reject('in', _haagent_with_etcd_data) | list }}"
+  loop_control:
+    loop_var: _haagent_turn
+
+# throttle works on a single task, so the checks and the restart are one script. It restarts nothing while a member is
+# down.
+- name: Restart etcd for its new settings, one member at a time
+  ansible.builtin.shell: |
+    set -e
+    {{ _haagent_etcdctl }} endpoint health --cluster
+    systemctl daemon-reload
+    systemctl restart etcd
+    {{ _haagent_etcdctl }} endpoint health --cluster --command-timeout 60s
+    touch {{ _haagent_state_dir }}/etcd.applied
+  throttle: 1
+  changed_when: true
+  when:
+    - _haagent_host.has_etcd_data and 'etcd' in _haagent_host.active
+    - _haagent_etcd_configured is changed or 'etcd' in _haagent_host.unapplied
+
+- name: Limit the agents to the keys of their cluster
+  when: inventory_hostname == _haagent_etcd_members[0]
+  block:
+    # etcd 3.4 has no "auth status". The certificate of the server belongs to no user.
+    - name: Find out whether etcd checks permissions
+      ansible.builtin.command: "{{ _haagent_etcdctl }} --cert /etc/haagent/tls/etcd.pem --key /etc/haagent/tls/etcd.pem get /"
+      register: _haagent_etcd_anonymous
+      changed_when: false
+      failed_when: false
+      check_mode: false
+
+    - name: Create the users and roles of etcd
+      ansible.builtin.command: "{{ _haagent_etcdctl }} {{ item }}"
+      loop:
+        - role add {{ _haagent_common_name }}
+        - role grant-permission {{ _haagent_common_name }} --prefix readwrite /service/{{ haagent_cluster }}/
+        - user add {{ _haagent_common_name }} --no-password
+        - user grant-role {{ _haagent_common_name }} {{ _haagent_common_name }}
+        - user add root --no-password
+        - auth enable
+      register: _haagent_etcd_command
+      changed_when: _haagent_etcd_command.rc == 0
+      failed_when: _haagent_etcd_command.rc != 0 and 'already exists' not in _haagent_etcd_command.stderr
+      when: "'permission denied' not in _haagent_etcd_anonymous.stderr"

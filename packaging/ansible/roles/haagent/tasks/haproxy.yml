@@ -1,0 +1,35 @@
+---
+- name: Generate the configuration of HAProxy
+  ansible.builtin.command: >-
+    {{ _haagent_ctl }} haproxy-config
+    --write-port {{ _haagent_ports.write }} --read-port {{ _haagent_ports.read }} --stats-port {{ _haagent_ports.stats }}
+  register: _haagent_haproxy_config
+  changed_when: false
+  check_mode: false
+
+- name: Configure HAProxy
+  ansible.builtin.template:
+    src: haproxy.cfg.j2
+    dest: /etc/haproxy/haproxy.cfg
+    mode: "0644"
+    validate: haproxy -c -f %s
+    backup: "{{ 'haproxy' not in _haagent_host.applied }}"
+  notify: Reload HAProxy
+
+- name: Let HAProxy use its ports under SELinux
+  ansible.builtin.command: setsebool -P haproxy_connect_any on
+  changed_when: true
+  when: ansible_facts.selinux.status | default('') == 'enabled' and 'haproxy' not in _haagent_host.applied
+
+- name: Enable HAProxy
+  ansible.builtin.systemd:
+    name: haproxy
+    enabled: true
+  register: _haagent_service
+  changed_when: >-
+    _haagent_service is changed or _haagent_ca_installed is changed
+    or 'haproxy' in _haagent_host.unapplied or 'haproxy' not in _haagent_host.active
+  notify: Reload HAProxy
+
+- name: Apply the settings of HAProxy
+  ansible.builtin.meta: flush_handlers

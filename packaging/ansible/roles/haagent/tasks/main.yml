@@ -1,0 +1,16 @@
+---
+- name: Inspect the hosts
+  ansible.builtin.import_tasks: inspect.yml
+
+- name: Check the variables and the hosts
+  ansible.builtin.import_tasks: check.yml
+
+- name: Report what check mode cannot simulate
+  ansible.builtin.debug:
+    msg: The checks have passed. A real run would set up {{ _haagent_new_components | join(', ') }} on this host.
+  changed_when: true
+  when: ansible_check_mode and _haagent_new_components | length > 0
+
+- name: Apply the variables
+  ansible.builtin.include_tasks: apply.yml
+  when: not (ansible_check_mode and ansible_play_hosts | map('extract', hostvars, '_haagent_new_components') | flatten)

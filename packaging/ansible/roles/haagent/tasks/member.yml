@@ -1,0 +1,97 @@
+---
+- name: Set up the watchdog
+  ansible.builtin.include_tasks: watchdog.yml
+  when: haagent_watchdog | bool
+
+- name: Create the directories of the member
+  ansible.builtin.file:
+    path: "{{ item.path }}"
+    state: directory
+    owner: "{{ item.owner }}"
+    group: postgres
+    mode: "{{ item.mode }}"
+  loop:
+    # The agent keeps its state files next to the data directory.
+    - {path: "{{ _haagent_data_dir | dirname }}", owner: postgres, mode: u+rwx}
+    - {path: /etc/haagent/passwords, owner: root, mode: "0750"}
+
+- name: Write the missing password files
+  ansible.builtin.import_tasks: passwords.yml
+  vars:
+    _haagent_password_names: "{{ _haagent_passwords | reject('in', _haagent_info.passwords) | list }}"
+
+- name: Set up PgBouncer
+  ansible.builtin.include_tasks: pgbouncer.yml
+  when: haagent_pgbouncer | bool
+
+- name: Set up the agent
+  ansible.builtin.import_tasks: agent.yml
+
+- name: Create the users and databases
+  ansible.builtin.import_tasks: users.yml
+
+# Between the previous task and this one, replicas keep their connections but cannot open new ones.
+- name: Write the changed password files
+  ansible.builtin.import_tasks: passwords.yml
+  vars:
+    _haagent_password_names: "{{ _haagent_passwords | select('in', _haagent_info.passwords) | sort(reverse=true) }}"
+
+- name: Wait for all members
+  ansible.builtin.import_tasks: wait.yml
+  vars:
+    _haagent_awaited: "{{ _haagent_members }}"
+
+- name: Release the slot of the removed member
+  ansible.builtin.include_tasks: forget_member.yml
+  when: _haagent_is_first and haagent_remove is defined and not ansible_check_mode
+
+- name: Set up HAProxy
+  ansible.builtin.include_tasks: haproxy.yml
+  when: haagent_haproxy | bool
+
+- name: Create the stanza of pgBackRest
+  ansible.builtin.command: runuser -u postgres -- pgbackrest --stanza={{ haagent_cluster }} --log-level-console=info stanza-create
+  register: _haagent_stanza
+  changed_when: _haagent_stanza.rc == 0 and 'already exists' not in _haagent_stanza.stdout
+  # 50 means that a running backup holds the lock.
+  failed_when: _haagent_stanza.rc not in [0, 50]
+  when: haagent_backup | length > 0 and inventory_hostname == _haagent_leader
+
+- name: Apply the dynamic configuration
+  ansible.builtin.import_tasks: dynamic_config.yml
+
+- name: Restart the services whose unit has changed, the leader last
+  ansible.builtin.include_tasks: agent_restart.yml
+  loop: "{{ _haagent_members | reject('==', _haagent_first_leader) | list + [_haagent_first_leader] }}"
+  loop_control:
+    loop_var: _haagent_turn
+  vars:
+    _haagent_first_leader: >-
+      {{ hostvars[_haagent_members[0]]._haagent_list.stdout | from_json | selectattr('Role', '==', 'Leader') | map(attribute='Member') | join }}
+  when: not ansible_check_mode and hostvars[_haagent_turn]._haagent_needs_restart
+
+- name: Enlarge the pools for a raised max_connections, and remove the old users of the console
+  ansible.builtin.include_tasks: pgbouncer_settings.yml
+  vars:
+    _haagent_console_users: ["{{ _haagent_console_user }}"]
+  when:
+    - haagent_pgbouncer | bool
+    - _haagent_running_limit | int < _haagent_max_connections | int or _haagent_old_console_users | length > 0
+
+- name: Delete the old passwords of the console
+  ansible.builtin.file:
+    path: /etc/haagent/passwords/{{ item }}
+    state: absent
+  loop: "{{ _haagent_old_console_users }}"
+
+- name: Stop the services that were turned off
+  ansible.builtin.shell: systemctl disable --now {{ item }} && rm {{ _haagent_state_dir }}/{{ item }}.applied # noqa: command-instead-of-module
+  loop: "{{ _haagent_host.applied | intersect(['haproxy', 'pgbouncer']) | difference(_haagent_components) }}"
+  changed_when: true
+
+- name: Run the remaining handlers
+  ansible.builtin.meta: flush_handlers
+
+- name: Verify the cluster
+  ansible.builtin.include_tasks: verify.yml
+  when: _haagent_is_first and not ansible_check_mode

@@ -1,0 +1,38 @@
+---
+- name: Exchange this member's agent
+  when: inventory_hostname == _haagent_turn
+  block:
+    # One command keeps the gap in the health checks short.
+    - name: Stop the old agent and start the new one # noqa: command-instead-of-module
+      ansible.builtin.shell: |
+        systemctl disable {{ _haagent_old_service | quote }} && systemctl enable {{ _haagent_new_service | quote }} &&
+        systemctl stop {{ _haagent_old_service | quote }} && systemctl start {{ _haagent_new_service | quote }}
+      changed_when: true
+
+    # Up to PostgreSQL 14, stats_temp_directory is there.
+    - name: Restore the runtime directories that systemd has removed with Patroni's service
+      ansible.builtin.file:
+        path: /run/{{ item }}
+        state: directory
+        owner: "{{ _haagent_patroni.status.User }}"
+        mode: u+rwx
+      loop: "{{ _haagent_patroni.status.RuntimeDirectory | default('') | split }}"
+
+    - name: Wait until the new agent manages the member
+      ansible.builtin.command: "{{ _haagent_ctl }} list --extended --format json"
+      register: _haagent_list
+      until: _haagent_identity.name in _haagent_migrated
+      retries: 30
+      delay: 2
+      changed_when: false
+
+  rescue:
+    - name: Start the old agent again # noqa: command-instead-of-module
+      ansible.builtin.shell: systemctl disable --now {{ _haagent_new_service | quote }}; systemctl enable --now {{ _haagent_old_service | quote }}
+      changed_when: true
+
+    - name: Report the failed exchange
+      ansible.builtin.fail:
+        msg: >-
+          {{ _haagent_new_service }} did not take over, so {{ _haagent_old_service }} runs again. THE CLUSTER IS STILL
+          PAUSED. Read 'journalctl -u {{ _haagent_new_service }}'. Either playbook of the migration ends the pause.

@@ -1,0 +1,4 @@
+---
+- name: Install the packages
+  ansible.builtin.dnf:
+    name: "{{ _haagent_packages }}"

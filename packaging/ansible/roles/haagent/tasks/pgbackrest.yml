@@ -1,0 +1,27 @@
+---
+- name: Prepare pgBackRest on the members
+  when: _haagent_is_member
+  block:
+    - name: Create the directories of pgBackRest
+      ansible.builtin.file:
+        path: "{{ item }}"
+        state: directory
+        owner: postgres
+        group: postgres
+        mode: u+rwx,o-rwx
+      loop: "{{ ['/etc/pgbackrest'] + ([haagent_backup.path] if 'path' in haagent_backup and 'host' not in haagent_backup else []) }}"
+
+- name: Set up the repository host
+  ansible.builtin.include_tasks: pgbackrest_host.yml
+  when: "'host' in haagent_backup"
+
+- name: Configure pgBackRest
+  ansible.builtin.template:
+    src: pgbackrest.conf.j2
+    dest: /etc/pgbackrest/pgbackrest.conf
+    group: postgres
+    mode: "0640"
+    # Settings that cannot reach the repository must not replace working ones.
+    validate: pgbackrest --config=%s repo-ls
+  diff: false
+  when: _haagent_is_member

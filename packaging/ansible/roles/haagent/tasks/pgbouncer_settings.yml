@@ -1,0 +1,30 @@
+---
+# The pools shrink before a lower max_connections takes effect, and grow only after a higher one has.
+- name: Read the running server's max_connections
+  ansible.builtin.command: "{{ _haagent_psql }} -c 'SHOW max_connections'"
+  register: _haagent_limit
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Configure PgBouncer
+  ansible.builtin.template:
+    src: pgbouncer.ini.j2
+    dest: /etc/pgbouncer/pgbouncer.ini
+    owner: postgres
+    mode: "0640"
+    backup: "{{ 'pgbouncer' not in _haagent_host.applied }}"
+  notify: Reload PgBouncer
+
+- name: Write the users of PgBouncer's console
+  ansible.builtin.copy:
+    content: |
+      {% for name in _haagent_console_users %}
+      "{{ name }}" "{{ (_haagent_info.passwords | combine(_haagent_passwords))[name] | haagent.cluster.scram_verifier(_haagent_secrets.salt) }}"
+      {% endfor %}
+    dest: /etc/pgbouncer/userlist.txt
+    owner: postgres
+    mode: "0600"
+  no_log: true
+  diff: false
+  notify: Reload PgBouncer

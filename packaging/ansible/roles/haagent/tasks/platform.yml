@@ -1,0 +1,24 @@
+---
+- name: Gather facts
+  ansible.builtin.setup:
+    gather_subset: [min, network]
+
+- name: Check the operating system
+  ansible.builtin.assert:
+    that:
+      - ansible_facts.os_family in ['Debian', 'RedHat']
+      - ansible_facts.service_mgr == 'systemd'
+      - ansible_facts.architecture in ['x86_64', 'aarch64']
+    fail_msg: Only the Debian and Red Hat families are supported, with systemd, on amd64 or arm64.
+    quiet: true
+
+- name: Load the package names and paths
+  ansible.builtin.include_vars: "{{ role_path }}/vars/{{ ansible_facts.os_family }}.yml"
+
+- name: Check that HaAgent's package is available
+  ansible.builtin.assert:
+    that: _haagent_package_file is file
+    fail_msg: >-
+      The package {{ haagent_package or _haagent_package_pattern }} was not found. Set haagent_package to its absolute
+      path on the controller.
+    quiet: true

@@ -1,0 +1,43 @@
+---
+- name: Take the first backup
+  when: haagent_backup | length > 0
+  block:
+    - name: List the backups
+      ansible.builtin.command: "{{ _haagent_ctl }} backup list --format json"
+      register: _haagent_backups
+      changed_when: false
+
+    - name: Take a full backup, after any running operation
+      ansible.builtin.shell: "{{ _haagent_ctl }} operation status --wait; {{ _haagent_ctl }} backup create --force --reason Ansible"
+      changed_when: true
+      when: _haagent_backups.stdout | from_json | length == 0
+
+- name: Fetch the CA certificate for the clients
+  ansible.builtin.fetch:
+    src: "{{ _haagent_ca_file }}"
+    dest: "{{ _haagent_client_ca }}"
+    flat: true
+
+# Some findings remain for half a minute after their cause, such as a login during the rotation of its password.
+- name: Wait until doctor finds no fault
+  ansible.builtin.command: "{{ _haagent_ctl }} doctor --format json"
+  register: _haagent_diagnosis
+  until: >-
+    _haagent_diagnosis.attempts | default(0) >= 20
+    or not (_haagent_diagnosis.stdout or '{"problems": []}') | from_json | dict2items | selectattr('key', '==', 'problems')
+    | map(attribute='value') | flatten | rejectattr('is_about_setup') | list
+  retries: 21
+  delay: 3
+  changed_when: false
+  failed_when: false
+
+- name: Run doctor
+  ansible.builtin.command: "{{ _haagent_ctl }} doctor"
+  register: _haagent_doctor
+  changed_when: false
+  failed_when: false
+
+- name: Show the result
+  ansible.builtin.debug:
+    msg: "{{ lookup('ansible.builtin.template', 'summary.j2').splitlines() }}"
+  failed_when: _haagent_doctor.rc not in [0, 1]

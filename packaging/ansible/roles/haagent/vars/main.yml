@@ -1,0 +1,132 @@
+---
+# Paths and commands.
+_haagent_state_dir: /var/lib/haagent-ansible
+_haagent_etcd_dir: /var/lib/etcd/haagent
+_haagent_data_dir: "{{ haagent_data_dir.rstrip('/') or _haagent_home ~ '/' ~ haagent_cluster ~ '/data' }}"
+_haagent_ca_file: /etc/haagent/tls/ca.crt
+_haagent_member_pem: /etc/haagent/tls/member.pem
+_haagent_package_file: >-
+  {{ haagent_package or query('ansible.builtin.fileglob', role_path ~ '/files/' ~ _haagent_package_pattern) | join }}
+_haagent_package_name: haagent{{ _haagent_package_pattern | splitext | last }}
+_haagent_ctl: haagentctl -c /etc/haagent/haagent.yml
+_haagent_psql: >-
+  runuser -u postgres -- {{ _haagent_bin_dir }}/psql -XAt -h /run/postgresql -p {{ _haagent_ports.postgresql }}
+_haagent_etcdctl: /usr/local/sbin/haagent-etcdctl
+_haagent_retries: "{{ haagent_timeout | int // 2 }}"
+
+# The hosts. tasks/inspect.yml sets _haagent_hosts, _haagent_members and _haagent_etcd_members.
+_haagent_host: "{{ _haagent_hosts[inventory_hostname] }}"
+_haagent_is_member: "{{ haagent_postgresql | bool }}"
+_haagent_is_first: "{{ inventory_hostname == _haagent_members[0] }}"
+_haagent_is_etcd: "{{ inventory_hostname in _haagent_etcd_members }}"
+_haagent_addresses: "{{ _haagent_members | sort | map('extract', _haagent_hosts, 'address') | list }}"
+_haagent_etcd_addresses: "{{ _haagent_etcd_members | sort | map('extract', _haagent_hosts, 'address') | list }}"
+_haagent_with_data: "{{ _haagent_hosts.values() | selectattr('system_id') | list }}"
+_haagent_with_etcd_data: "{{ _haagent_hosts.values() | selectattr('has_etcd_data') | map(attribute='name') | list }}"
+# Until PostgreSQL has data, an interrupted first run may have left etcd without a quorum.
+_haagent_etcd_is_new: "{{ not _haagent_with_etcd_data or not _haagent_with_data }}"
+_haagent_leaving: "{{ [haagent_remove] if haagent_remove is defined else [] }}"
+_haagent_versions: "{{ [_haagent_version, haagent_postgresql_version] | select | map('string') | unique | list }}"
+_haagent_interface: >-
+  {{ ansible_facts.values() | select('mapping') | selectattr('ipv4.address', 'defined')
+     | selectattr('ipv4.address', '==', _haagent_host.address) | map(attribute='device') | first }}
+
+# The members, as tasks/wait.yml has last listed them.
+_haagent_listed: "{{ (_haagent_list.stdout or '[]') | from_json }}"
+_haagent_running: "{{ _haagent_listed | selectattr('State', 'in', ['running', 'streaming', 'in archive recovery']) | list }}"
+_haagent_leader: "{{ _haagent_running | selectattr('Role', 'search', 'Leader') | map(attribute='Member') | join }}"
+
+_haagent_default_ports:
+  {postgresql: 5432, api: 8008, web: 8080, pgbouncer: 6432, write: 5000, read: 5001, stats: 7000, etcd: 2379, etcd_peer: 2380}
+_haagent_ports: "{{ _haagent_default_ports | combine(haagent_ports) }}"
+
+# The components of this host, with the names of their ports.
+_haagent_all_components:
+  - {name: etcd, wanted: "{{ _haagent_is_etcd }}", ports: [etcd, etcd_peer]}
+  - {name: haagent, wanted: "{{ _haagent_is_member }}", ports: [postgresql, api]}
+  - {name: web, wanted: "{{ _haagent_is_member and haagent_web | bool }}", ports: [web]}
+  - {name: pgbouncer, wanted: "{{ _haagent_is_member and haagent_pgbouncer | bool }}", ports: [pgbouncer]}
+  - {name: haproxy, wanted: "{{ _haagent_is_member and haagent_haproxy | bool }}", ports: [write, read, stats]}
+  - {name: pgbackrest, wanted: "{{ _haagent_is_member and haagent_backup | length > 0 }}", ports: []}
+
+# What the role has claimed on this host. The fixed values cannot change once the host has data.
+_haagent_record:
+  components: "{{ _haagent_components }}"
+  ports: "{{ _haagent_wanted_ports }}"
+  fixed:
+    haagent_cluster: "{{ haagent_cluster }}"
+    inventory_hostname: "{{ inventory_hostname }}"
+    haagent_address: "{{ _haagent_host.address }}"
+    haagent_data_dir: "{{ _haagent_data_dir }}"
+    haagent_dcs: "{{ haagent_dcs | reject('==', 'namespace') | join or 'unset' }}"
+    haagent_ports.postgresql: "{{ _haagent_ports.postgresql | string }}"
+    haagent_ports.api: "{{ _haagent_ports.api | string }}"
+    haagent_ports.etcd: "{{ _haagent_ports.etcd | string }}"
+    haagent_ports.etcd_peer: "{{ _haagent_ports.etcd_peer | string }}"
+
+# Ansible forgets the notified handlers when a run is interrupted. Each reload or restart therefore touches
+# NAME.applied, and the next run repeats it if one of these files is newer.
+_haagent_inputs:
+  etcd: [/etc/haagent/etcd.env, /etc/haagent/tls/etcd-ca.crt, /etc/systemd/system/etcd.service.d/haagent.conf]
+  haagent: [/etc/haagent/haagent.yml]
+  haagent-unit: [/etc/systemd/system/haagent.service.d/ansible.conf]
+  pgbouncer:
+    - /etc/pgbouncer/pgbouncer.ini
+    - /etc/pgbouncer/userlist.txt
+    - "{{ _haagent_ca_file }}"
+    - "{{ _haagent_member_pem }}"
+  haproxy: [/etc/haproxy/haproxy.cfg, "{{ _haagent_ca_file }}"]
+
+# Credentials. etcd takes the common name of a client certificate as the user's name.
+_haagent_common_name: haagent-{{ haagent_cluster }}
+_haagent_own_users: [postgres, replicator, rewinder, operator]
+_haagent_passwords: "{{ _haagent_secrets.passwords | combine(_haagent_secrets.console) }}"
+# A pooler that rejects the agent fails its health check. A rotation therefore creates a new user for the console, and
+# the old one stays until all agents use the new one.
+_haagent_console_user: "{{ _haagent_secrets.console | first }}"
+_haagent_old_console_users: >-
+  {{ _haagent_info.passwords | select('match', 'pgbouncer_admin') | reject('==', _haagent_console_user) | sort }}
+_haagent_generated_users: "{{ haagent_users | rejectattr('password', 'defined') | map(attribute='name') | list }}"
+_haagent_ca:
+  certificate: >-
+    {{ lookup('ansible.builtin.file', haagent_ca_certificate) if haagent_ca_certificate else _haagent_secrets.ca.certificate }}
+  key: "{{ lookup('ansible.builtin.file', haagent_ca_key) if haagent_ca_key else _haagent_secrets.ca.key }}"
+_haagent_certificates:
+  # HAProxy can pass a client to any member, so each member's certificate has the names of all.
+  - path: "{{ _haagent_member_pem }}"
+    component: haagent
+    owner: postgres
+    common_name: "{{ _haagent_common_name }}"
+    names: "{{ (_haagent_addresses + _haagent_members + haagent_certificate_names + [haagent_floating_ip, 'localhost']) | select | list }}"
+  - {path: /etc/haagent/tls/etcd.pem, component: etcd, owner: etcd, common_name: etcd, names: ["{{ _haagent_host.address }}"]}
+  - {path: /etc/haagent/tls/etcd-root.pem, component: etcd, owner: root, common_name: root, names: [root.invalid]}
+
+_haagent_dynamic_config: >-
+  {{ lookup('ansible.builtin.template', 'dynamic.yml.j2') | from_yaml
+     | combine({'postgresql': {'parameters': haagent_parameters}}, haagent_dynamic_config, recursive=true) }}
+_haagent_max_connections: "{{ _haagent_dynamic_config.postgresql.parameters.max_connections }}"
+
+# For each database, a server has a pool from every member, and its own host's pool for reads. The reserve is for
+# superusers, the agent and direct clients.
+_haagent_pooled_databases: "{{ haagent_databases | map(attribute='name') | list or ['postgres'] }}"
+_haagent_pool_count: "{{ (_haagent_members | length + 1) * _haagent_pooled_databases | length }}"
+_haagent_reserved_connections: 20
+_haagent_running_limit: "{{ _haagent_limit.stdout | default(_haagent_max_connections, true) }}"
+
+_haagent_backup_path: "{{ haagent_backup.path | default('/var/lib/haagent-backup/repository') }}"
+_haagent_client_ca: "{{ inventory_dir | default(lookup('ansible.builtin.env', 'PWD'), true) }}/{{ haagent_cluster }}-ca.crt"
+_haagent_specs: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs }}"
+
+# The record of the host that is being removed. It is empty if the host is lost or belongs to another cluster.
+_haagent_leaving_record: >-
+  {{ [_haagent_leaving_file] | selectattr('content', 'defined') | map(attribute='content') | map('b64decode') | map('from_json')
+     | selectattr('fixed.haagent_cluster', '==', haagent_cluster) | selectattr('fixed.inventory_hostname', '==', haagent_remove)
+     | first | default({}) }}
+
+# Upgrades and migrations, in which the agent's settings may come from its environment.
+_haagent_with_environment: systemd-run --quiet --pipe --wait --collect --property EnvironmentFile=-/etc/haagent/haagent.env
+_haagent_identities: >-
+  {{ ansible_play_hosts | map('extract', hostvars) | selectattr('_haagent_identity', 'defined') | map(attribute='_haagent_identity') | list }}
+_haagent_leader_last: "{{ _haagent_identities | sort(attribute='is_leader') | map(attribute='host') | list }}"
+_haagent_patroni_file: >-
+  {{ haagent_patroni_config or _haagent_patroni.status.ExecStart | default('') | regex_search('/[^ ]+[.]ya?ml') or '' }}
