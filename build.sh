@@ -97,6 +97,7 @@ need_packaging_tools() {
     compgen -G '/usr/lib/gcc-cross/aarch64-linux-gnu/*/libgcc.a' >/dev/null || missing+=(libgcc-12-dev-arm64-cross)
   fi
   [[ $* == *deb* || $* == *tar* ]] || need rpm rpmbuild
+  [[ $* == *--format* && $* != *ansible* ]] || need ansible-core ansible-galaxy
 }
 
 need_systemd_host() {
@@ -111,6 +112,13 @@ need_package_test_tools() {
   need patchelf patchelf
   need qemu-user-static qemu-aarch64-static
   need rpmlint rpmlint
+}
+
+need_ansible_tools() {
+  need_systemd_host
+  need ansible-core ansible-galaxy
+  need dpkg-dev dpkg-scanpackages
+  need iproute2 ip
 }
 
 need_deployment_tools() {
@@ -153,6 +161,7 @@ find_missing_packages() {
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
+    'test-ansible '*) need_linker && need_cluster && need_ansible_tools ;;
     'demo '*) need_demo "$@" ;;
     'screenshot '*) need_demo && need_browser ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;

@@ -60,6 +60,11 @@ internal static class BuildCommandLine
                 suites.DeploymentsAsync
             ),
             CreateFilteredVerb(
+                "test-ansible",
+                "Lint the Ansible collection, and run its playbooks on new Debian hosts. Needs root.",
+                suites.AnsibleAsync
+            ),
+            CreateFilteredVerb(
                 "test-packages",
                 "Test the files in artifacts/packages. Needs root.",
                 suites.PackagesAsync

@@ -5,7 +5,7 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Packaging;
 
-/// <summary>Creates the package files in <c>artifacts/packages</c> with dpkg-deb, rpmbuild and tar.</summary>
+/// <summary>Creates the package files in <c>artifacts/packages</c>, each with the tool of its format.</summary>
 /// <remarks>The file names have the semantic version, because GitHub renames a release file with a tilde.</remarks>
 internal sealed class PackageWriter(Release release, ProcessScope scope, CancellationToken cancellation)
 {
@@ -29,6 +29,32 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
         return format == PackageFormat.Deb
             ? WriteDebAsync(PackageContents.CompatibilityPackage, tree, build: null)
             : WriteRpmAsync(PackageContents.CompatibilityPackage, tree, build: null);
+    }
+
+    /// <summary>Writes the Ansible collection, with the deb and RPM packages that have been written so far.</summary>
+    public Task WriteCollectionAsync()
+    {
+        var tree = CreateTree();
+        foreach (var file in Paths.GetSourceFiles("packaging/ansible"))
+        {
+            tree.AddFile(Path.GetRelativePath(Path.Join(Paths.Packaging, "ansible"), file), file);
+        }
+
+        foreach (
+            var file in Directory.GetFiles(Paths.Packages).Where(file => Path.GetExtension(file) is ".deb" or ".rpm")
+        )
+        {
+            tree.AddFile($"roles/haagent/files/{Path.GetFileName(file)}", file);
+        }
+
+        tree.AddFile("CHANGELOG.md", Path.Join(Paths.Root, "CHANGELOG.md"));
+        tree.AddFile("LICENSE", Path.Join(Paths.Root, "LICENSE"));
+        var manifest = release.ReadTemplate("ansible/galaxy.yml");
+        tree.AddText("galaxy.yml", manifest.Replace("version: 1.0.0", $"version: {release.Version}"));
+
+        // Ansible refuses to run in a locale with another encoding.
+        string[] build = ["ansible-galaxy", "collection", "build", tree.Root, "--output-path", Paths.Packages];
+        return RunAsync("env", ["LC_ALL=C.UTF-8", .. build]);
     }
 
     private PackageTree CreateTree() => new(Path.Join(scope.Directory, Path.GetRandomFileName()));

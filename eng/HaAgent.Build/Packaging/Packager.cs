@@ -23,15 +23,21 @@ internal sealed class Packager(CancellationToken cancellation)
         await using var scope = new ProcessScope();
         var release = await DescribeReleaseAsync(scope);
         var writer = new PackageWriter(release, scope, cancellation);
+        var native = formats.Except([PackageFormat.Ansible]).ToList();
         foreach (var target in targets)
         {
             var build = new NativeBuild(target, BundledPackage.FindAll(target));
             var sbom = Path.Join(Paths.Packages, $"haagent-{release.Version}-linux-{target.Name}.cdx.json");
             await File.WriteAllTextAsync(sbom, Sbom.Render(release, build), cancellation);
-            await Task.WhenAll(formats.Select(format => writer.WriteMainPackageAsync(format, build)));
+            await Task.WhenAll(native.Select(format => writer.WriteMainPackageAsync(format, build)));
         }
 
-        await Task.WhenAll(formats.Except([PackageFormat.Tar]).Select(writer.WriteCompatibilityPackageAsync));
+        if (formats.Contains(PackageFormat.Ansible))
+        {
+            await writer.WriteCollectionAsync();
+        }
+
+        await Task.WhenAll(native.Except([PackageFormat.Tar]).Select(writer.WriteCompatibilityPackageAsync));
         WriteChecksums();
     }
 

@@ -63,6 +63,11 @@ internal static class Suites
         WithPackages(new TestSuite(EndToEnd.Project))
             .WithArguments("-namespace", $"{EndToEnd.Project}.Packages", "-explicit", "on");
 
+    /// <summary>The Ansible collection in <c>artifacts/packages</c>. Each test boots several hosts.</summary>
+    public static TestSuite Ansible { get; } =
+        WithPackages(NativeEndToEnd)
+            .WithArguments("-namespace", $"{EndToEnd.Project}.Ansible", "-explicit", "on", "-parallel", "none");
+
     /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
     public static TestSuite EtcdCompatibility { get; } =
         Dcs.WithArguments(

@@ -31,7 +31,12 @@ internal static class PackageVerb
                 await NativePrograms.EnsureCurrentVersionAsync(target, cancellation);
             }
 
-            var formats = result.GetValue(format) is { } only ? [only] : Enum.GetValues<PackageFormat>();
+            var formats = result.GetValue(format) switch
+            {
+                null => Enum.GetValues<PackageFormat>(),
+                PackageFormat.Ansible => [PackageFormat.Deb, PackageFormat.Rpm, PackageFormat.Ansible],
+                { } only => [only],
+            };
             await new Packager(cancellation).WriteAsync(targets, formats);
         });
         return command;

@@ -46,6 +46,14 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([suite], selection);
     }
 
+    public async Task<int> AnsibleAsync(TestSelection selection)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        PackageFormat[] formats = [PackageFormat.Deb, PackageFormat.Ansible];
+        await new Packager(cancellation).WriteAsync([TargetArchitecture.Amd64], formats);
+        return await BuildAndRunAsync([Suites.Ansible], selection);
+    }
+
     public async Task<int> SoakAsync(TestSuite suite)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);

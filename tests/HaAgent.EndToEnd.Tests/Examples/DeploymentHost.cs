@@ -5,15 +5,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Examples;
 
-/// <summary>A host of a <see cref="ReferenceDeployment"/>, with its own disk, network interface and systemd.</summary>
+/// <summary>A host with its own disk, network interface and systemd.</summary>
 /// <param name="directory">The directory for the disk, and for the journal of all boots in <c>NAME.log</c>.</param>
-internal sealed class DeploymentHost(
-    string name,
-    string address,
-    TestHost network,
-    string directory,
-    HostSoftware software
-) : IAsyncDisposable
+internal sealed class DeploymentHost(string name, string address, TestHost network, string directory, HostImage image)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
@@ -41,7 +36,6 @@ internal sealed class DeploymentHost(
         await RunIpAsync("link", "set", "eth0", "up");
 
         var disk = Path.Join(directory, name);
-        var mountDisk = Path.Join(Checkout.RootDirectory, "tests/HaAgent.EndToEnd.Tests/Examples/mount-disk.sh");
         _system = new SystemdHost();
         await _system.StartAsync(
             [
@@ -49,11 +43,11 @@ internal sealed class DeploymentHost(
                 $"--hostname={name}",
                 $"--network-namespace-path=/run/netns/{network.Namespace}",
                 "--capability=CAP_NET_ADMIN",
-                .. software.Mounts,
+                .. image.Options,
                 "systemd.unit=multi-user.target",
                 "systemd.show_status=false",
             ],
-            wrapper: ["unshare", "--mount", "bash", mountDisk, disk],
+            wrapper: ["unshare", "--mount", .. image.MountCommand, disk],
             LogFile
         );
     }
@@ -71,7 +65,7 @@ internal sealed class DeploymentHost(
     public string GetPath(string path) => System.GetPath(path);
 
     /// <inheritdoc cref="SystemdHost.RunAsync"/>
-    public Task<string> RunAsync(string script) => System.RunAsync(script);
+    public Task<string> RunAsync(string script, TimeSpan? timeout = null) => System.RunAsync(script, timeout);
 
     /// <inheritdoc cref="SystemdHost.WaitUntilAsync"/>
     public Task WaitUntilAsync(string script) => System.WaitUntilAsync(script);

@@ -21,8 +21,11 @@ internal sealed partial class HostSoftware(int postgresMajor, string? consul)
     private readonly string _postgres = Environment.GetEnvironmentVariable($"HAAGENT_TEST_PG{postgresMajor}_BIN")
         ?? PostgresInstallation.BinDirectory;
 
+    public HostImage Image =>
+        new(["bash", Checkout.GetPath("tests/HaAgent.EndToEnd.Tests/Examples/mount-disk.sh")], [.. Mounts]);
+
     /// <summary>The options of systemd-nspawn that make the programs visible in the host.</summary>
-    public IEnumerable<string> Mounts => new[]
+    private IEnumerable<string> Mounts => new[]
         {
             $"{Path.GetDirectoryName(AgentBinaries.Agent)}:/opt/agent",
             $"{Path.GetDirectoryName(AgentBinaries.Ctl)}:/opt/ctl",

@@ -39,7 +39,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
                     host.Address,
                     network[host.Name],
                     _directory.Path,
-                    software
+                    software.Image
                 )),
         ];
     }

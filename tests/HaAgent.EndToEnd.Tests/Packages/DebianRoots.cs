@@ -28,6 +28,22 @@ internal static class DebianRoots
         rm -r "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
         """;
 
+    private const string CreateSshHost = """
+        debootstrap --variant=minbase \
+          --include=systemd,systemd-sysv,dbus,procps,iproute2,openssh-server,python3,sudo,ca-certificates \
+          "$suite" "$root" "$mirror"
+        echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/test"
+        chroot "$root" apt-get install --yes --download-only --no-install-recommends ansible-core ansible-lint \
+          etcd-client etcd-server haproxy patroni pgbackrest pgbouncer postgresql python3-apt python3-etcd xz-utils
+        mkdir "$root/srv/mirror"
+        mv "$root"/var/cache/apt/archives/*.deb "$root/srv/mirror"
+        (cd "$root/srv/mirror" && dpkg-scanpackages . >Packages)
+        echo 'deb [trusted=yes] file:/srv/mirror ./' >"$root/etc/apt/sources.list"
+        rm -rf "$root"/var/lib/apt/lists/* "$root"/etc/{hostname,resolv.conf}
+        : >"$root/etc/machine-id"
+        echo '127.0.0.1 localhost' >"$root/etc/hosts"
+        """;
+
     private const string CreateKernel = """
         mkdir -p "$root"
         cd "$root"
@@ -63,18 +79,21 @@ internal static class DebianRoots
     /// <summary>Returns a system with only the essential packages and apt, like Debian's container image.</summary>
     public static Task<string> GetMinimalAsync() => GetAsync("minimal", CreateMinimal);
 
+    /// <summary>Returns a new installation with SSH and Python, whose apt needs no network.</summary>
+    public static Task<string> GetSshHostAsync(string suite) => GetAsync("ssh", CreateSshHost, suite);
+
     /// <summary>Returns a directory with Debian's <c>vmlinuz</c>, and the modules for QEMU's devices.</summary>
     public static Task<string> GetKernelAsync() => GetAsync("kernel", CreateKernel);
 
     /// <summary>Returns a directory with the shared libraries that the arm64 programs need.</summary>
     public static Task<string> GetArm64LibrariesAsync() => GetAsync("arm64", CreateArm64Libraries);
 
-    private static async Task<string> GetAsync(string name, string script)
+    private static async Task<string> GetAsync(string name, string script, string? suite = null)
     {
         Assert.SkipUnless(ServiceUser.IsRoot, "This test needs root.");
 
         var isBookworm = (await File.ReadAllLinesAsync("/etc/os-release")).Contains("VERSION_CODENAME=bookworm");
-        var suite = isBookworm ? "bookworm" : "trixie";
+        suite ??= isBookworm ? "bookworm" : "trixie";
 
         // The hash in the name invalidates the directory when the script changes.
         var hash = await BuiltPackages.RunScriptAsync("sha256sum <<<\"$1\" | cut -c1-8", script);

@@ -37,9 +37,9 @@ public class PackageFileTests
             BuiltPackages.Directory
         );
 
-        // Each architecture has three packages and an SBOM, and there are two compatibility packages.
-        Assert.Equal(10, verified.Split('\n').Length);
-        Assert.Equal(11, System.IO.Directory.GetFiles(BuiltPackages.Directory).Length);
+        // Each architecture has three packages and an SBOM. There are two compatibility packages and the collection.
+        Assert.Equal(11, verified.Split('\n').Length);
+        Assert.Equal(12, System.IO.Directory.GetFiles(BuiltPackages.Directory).Length);
     }
 
     [Theory(Explicit = true)]

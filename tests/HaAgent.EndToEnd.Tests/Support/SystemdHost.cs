@@ -65,9 +65,9 @@ internal sealed class SystemdHost : IAsyncDisposable
 
     /// <summary>Runs a bash script as root, and returns its trimmed output.</summary>
     /// <exception cref="InvalidOperationException">A command has failed. The message has the journal.</exception>
-    public async Task<string> RunAsync(string script)
+    public async Task<string> RunAsync(string script, TimeSpan? timeout = null)
     {
-        var result = await TryRunAsync(script);
+        var result = await TryRunAsync(script, timeout);
         return result.ExitCode == 0
             ? result.Out.Trim()
             : throw new InvalidOperationException(await DescribeFailureAsync(result));
@@ -118,10 +118,14 @@ internal sealed class SystemdHost : IAsyncDisposable
         return $"Exit code {result.ExitCode}.\n{result.Out}\n{result.Err}\n{journal.Out}";
     }
 
-    private Task<CommandResult> TryRunAsync(string script)
+    private Task<CommandResult> TryRunAsync(string script, TimeSpan? timeout = null)
     {
         string[] enter = ["--target", _initPid.ToString(CultureInfo.InvariantCulture), "--all"];
         string[] environment = ["env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/root"];
-        return CommandRunner.RunAsync("nsenter", [.. enter, .. environment, "bash", "-euxc", script], Timeout);
+        return CommandRunner.RunAsync(
+            "nsenter",
+            [.. enter, .. environment, "bash", "-euxc", script],
+            timeout ?? Timeout
+        );
     }
 }

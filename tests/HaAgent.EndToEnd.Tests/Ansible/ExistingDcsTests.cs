@@ -1,0 +1,44 @@
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Ansible;
+
+public sealed class ExistingDcsTests : IAsyncDisposable
+{
+    private const string Dcs = "haagent_dcs: {consul: {host: '10.0.0.250:8500'}}";
+    private const string FloatingIp = "haagent_floating_ip: 10.0.0.100";
+
+    private readonly AnsibleSite _site = new();
+
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
+
+    [Fact(Explicit = true)]
+    public async Task RefusesForeignKeys_AndChangesAClusterOnConsul()
+    {
+        await _site.StartAsync(AnsibleSite.Debian12, hostCount: 2);
+        File.Copy(InstalledPrograms.Consul, _site.Controller.GetPath("/usr/bin/consul"));
+        await _site.Controller.RunAsync("systemd-run consul agent -dev -client 0.0.0.0 -hcl disable_update_check=true");
+        await _site.Controller.WaitUntilAsync("consul kv put service/demo/initialize 4711");
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 9MB}");
+        await _site.AssertRefusedAsync("deploy", "the cluster demo is '4711'");
+        await _site.Controller.RunAsync("consul kv delete service/demo/initialize");
+        await _site.RunAsync("deploy");
+
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {shared_preload_libraries: missing}");
+        Assert.Contains("The rollout has failed", await _site.RunFailingAsync("deploy"), StringComparison.Ordinal);
+        await _site["node1"].RunAsync("! haagentctl show-config | grep missing");
+
+        await _site["node1"].RunAsync("haagentctl edit-config --force -p lock_timeout=7s");
+        await _site.WriteInventoryAsync([1, 2], Dcs, FloatingIp);
+        await _site.InterruptAsync("deploy", "Enable the agent");
+        await _site.RunAsync("deploy");
+        var leader = await _site.GetLeaderAsync("node1");
+        Assert.True(await leader.HasAddressAsync("10.0.0.100"));
+        Assert.Equal(
+            "4MB|7s",
+            await leader.QueryAsync("SELECT current_setting('work_mem'), current_setting('lock_timeout')")
+        );
+
+        await _site.RunAsync("remove_member -e haagent_remove=node2 -e haagent_delete_data=node2");
+        await _site["node2"].RunAsync("test ! -e /var/lib/postgresql/demo/data");
+    }
+}
