@@ -49,12 +49,14 @@ nav:
       - Overview: start/overview.md
       - Installation: start/installation.md
       - Tutorial: start/tutorial.md
+      - Build a cluster by hand: start/manual-setup.md
       - Migrate from Patroni: start/migration.md
       - Compatibility: start/compatibility.md
       - Containers: start/containers.md
       - Adopt a Debian server: start/debian.md
   - Deploy:
       - How clients reach the primary: deploy/overview.md
+      - Ansible: deploy/ansible.md
       - HAProxy and Keepalived: deploy/haproxy-keepalived.md
       - Strict synchronous replication: deploy/synchronous.md
       - PgBouncer and pgBackRest: deploy/pgbouncer-pgbackrest.md
