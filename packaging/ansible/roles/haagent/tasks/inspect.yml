@@ -43,7 +43,7 @@
     _haagent_version: >-
       {{ _haagent_with_data | map(attribute='version') | max | default(haagent_postgresql_version or _haagent_default_version) }}
   vars:
-    _haagent_etcd_default: "{{ ((_haagent_with_etcd_data + ansible_play_hosts) | unique | list)[:[3, _haagent_with_etcd_data | length] | max] }}"
+    _haagent_etcd_default: "{{ ((_haagent_with_etcd_data + ansible_play_hosts) | unique | list)[: [3, _haagent_with_etcd_data | length] | max] }}"
 
 - name: List the components of the host
   ansible.builtin.set_fact:

@@ -40,6 +40,8 @@
         src: "{{ _haagent_state_dir }}/host.json"
       delegate_to: "{{ haagent_remove }}"
       ignore_unreachable: true
+      # Otherwise even an ignored unreachable host ends the play, and without an error.
+      any_errors_fatal: false
       failed_when: false
       register: _haagent_leaving_file
 
