@@ -5,7 +5,7 @@
   loop: "{{ ['hardening' if haagent_hardening | bool else '', 'floating-ip' if haagent_floating_ip else ''] | select | list }}"
   register: _haagent_drop_ins
 
-# Without the comments, only a new setting causes a restart.
+# Comment lines are omitted, so that a reworded comment in a new package does not restart PostgreSQL.
 - name: Adapt the agent's service
   ansible.builtin.copy:
     content: |

@@ -53,7 +53,7 @@
   ansible.builtin.command: runuser -u postgres -- pgbackrest --stanza={{ haagent_cluster }} --log-level-console=info stanza-create
   register: _haagent_stanza
   changed_when: _haagent_stanza.rc == 0 and 'already exists' not in _haagent_stanza.stdout
-  # 50 means that a running backup holds the lock.
+  # pgBackRest exits with 50 if a running backup holds the lock of the stanza.
   failed_when: _haagent_stanza.rc not in [0, 50]
   when: haagent_backup | length > 0 and inventory_hostname == _haagent_leader
 

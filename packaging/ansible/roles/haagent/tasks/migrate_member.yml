@@ -9,7 +9,7 @@
         systemctl stop {{ _haagent_old_service | quote }} && systemctl start {{ _haagent_new_service | quote }}
       changed_when: true
 
-    # Up to PostgreSQL 14, stats_temp_directory is there.
+    # Up to PostgreSQL 14, the running server may have its stats_temp_directory in one of these directories.
     - name: Restore the runtime directories that systemd has removed with Patroni's service
       ansible.builtin.file:
         path: /run/{{ item }}
