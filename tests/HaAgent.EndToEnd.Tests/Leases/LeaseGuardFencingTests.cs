@@ -38,7 +38,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(oldLeader.Agent.Pid, Signal.Continue);
         await Cluster.WaitUntilStreamingAsync(oldLeader, LongTimeout);
-        Assert.Contains("lease guard terminated PostgreSQL", oldLeader.ReadLogTail(500), StringComparison.Ordinal);
+        Assert.Contains("lease guard has stopped PostgreSQL", oldLeader.ReadLogTail(500), StringComparison.Ordinal);
         await AssertWritableAsync(successor.Name);
         await AssertNoSplitBrainAsync();
     }
