@@ -85,6 +85,12 @@ internal sealed class SimulatedOperation
         Cluster.World.Log.Write(node.Name, "loses power");
         _powerLosses.Add((node, Now));
         Cluster.PowerOff(node);
+
+        // Until its first replica streams, only the upgraded primary has its asynchronous commits.
+        if (!IsSynchronous && Cluster.Operations.AwaitsLinkedReplica())
+        {
+            Commits.RemoveAll(ack => ack.Server == node.Server && ack.Branch.Generation == Operation.Generation);
+        }
     }
 
     public void Reinitialize(SimNode node) =>
