@@ -1,7 +1,10 @@
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Local;
+using HaAgent.Dcs;
 using HaAgent.Linux;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Platform;
 using HaAgent.Postgres.Processes;
 using HaAgent.Runtime.Status;
@@ -25,6 +28,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
     public const string CheckCommand = "check-start";
 
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(10);
 
     // Find the path at startup, because /proc/self/exe no longer resolves after the file has been replaced.
     private readonly string _executable = FindExecutable();
@@ -67,7 +71,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         if (_check is null)
         {
             UpgradeLog.Restarting(logger, _executable);
-            _check = Task.Run(FindProblemAsync);
+            _check = Task.Run(() => FindProblemAsync(status.Cluster!));
             _check.ConfigureAwait(false).GetAwaiter().OnCompleted(() => Changed?.Invoke());
             return;
         }
@@ -97,13 +101,12 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
     }
 
     /// <summary>Returns why the new process could not take over the running server, or null if it can.</summary>
-    private async Task<string?> FindProblemAsync()
+    private async Task<string?> FindProblemAsync(ClusterState cluster)
     {
         try
         {
             var current = configuration.Reload() ?? configuration;
-            return
-                current.Schema.FindStartupOnlyChanges(configuration.Root, current.Root).FirstOrDefault() is { } setting
+            return await FindIncompatibleChangeAsync(current, cluster) is { } setting
                 ? $"{setting} has changed in the configuration, and such a change needs a stop and a start of the agent"
                 : await RunCheckCommandAsync();
         }
@@ -111,6 +114,33 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         {
             return e.Message;
         }
+    }
+
+    /// <summary>Accepts new addresses of the same DCS, such as those after the replacement of an etcd member.</summary>
+    private async Task<string?> FindIncompatibleChangeAsync(LocalConfiguration current, ClusterState cluster)
+    {
+        var (name, section) = DcsSections.Require(current.Root);
+        var changes = current.Schema.FindStartupOnlyChanges(configuration.Root, current.Root).ToList();
+        var otherChange = changes.Find(path => !path.StartsWith($"{name}.", StringComparison.Ordinal));
+        if (otherChange is not null || changes.Count == 0)
+        {
+            return otherChange;
+        }
+
+        var backend = DcsFactory.Create(name, section, current.Scope, current.Namespace, current.Name.Value);
+        await backend.ResolveHostsAsync(CancellationToken.None);
+        await using var dcs = backend.OpenForOperator(TimeProvider.System);
+        var reading = await dcs.ReadFreshAsync(Instant.Now(TimeProvider.System) + DcsTimeout, CancellationToken.None);
+        if (reading is not DcsReading.Available { Cluster: var found })
+        {
+            throw new ConfigurationException($"{dcs.Name} cannot be read at the new {changes[0]}: {dcs.LastFailure}");
+        }
+
+        var isSameDcs =
+            found.Mark.ClusterId == cluster.Mark.ClusterId
+            && found.FindMember(current.Name) is { } self
+            && self.LeaseId == cluster.FindMember(current.Name)?.LeaseId;
+        return isSameDcs ? null : changes[0];
     }
 
     private async Task<string?> RunCheckCommandAsync()

@@ -1,6 +1,7 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Lifecycle;
@@ -30,7 +31,15 @@ public class InPlaceRestartTests : ClusterTestBase
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(binDirectory, "/nowhere"));
         await SignalAndWaitForLogAsync(leader, "would not start (exit code 1): postgresql.bin_dir");
 
-        await File.WriteAllTextAsync(leader.ConfigurationFile, file);
+        var endpoint = Cluster.Dcs.Endpoints[0];
+        Assert.Contains(endpoint, file, StringComparison.Ordinal);
+        await using var other = await TestCluster.PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, other.Dcs.Endpoints[0]));
+        var setting = Cluster.Dcs.Kind == TestDcsKind.Consul ? "consul.host" : "etcd3.hosts";
+        await SignalAndWaitForLogAsync(leader, $"{setting} has changed in the configuration");
+
+        var alias = $"localhost:{endpoint.Split(':')[1]}";
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, alias));
         (
             await Cluster.Ctl.RunAsync(["restart", Cluster.Scope, "--scheduled", "2099-01-01", "--force"])
         ).EnsureSuccess();
