@@ -31,12 +31,12 @@ public sealed class LogChecks
         var sql = reading.Sql as SqlReading.Answered;
 
         // The last errors of a server that was shut down are those of its sessions and of its WAL receiver.
-        var isShutDown =
-            reading.Directory
-            is not (
-                DataDirectory.Unreadable
-                or DataDirectory.Initialized { State: not (ControlState.ShutDown or ControlState.ShutDownInRecovery) }
-            );
+        var isShutDown = reading.Directory switch
+        {
+            DataDirectory.Initialized data => data.State is ControlState.ShutDown or ControlState.ShutDownInRecovery,
+            DataDirectory.Unreadable => false,
+            _ => true,
+        };
 
         // The first run reads messages of unknown age, which only the present state can confirm.
         (LogCondition Condition, bool Holds)[] conditions =
