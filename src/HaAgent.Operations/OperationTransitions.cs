@@ -105,11 +105,13 @@ public static class OperationTransitions
             {
                 Drained = [.. record.Drained.Union([member])],
             },
-            { State: OperationState.Succeeded, Request: { Kind: OperationKind.Undrain, Member: { } member } } =>
-                record with
-                {
-                    Drained = [.. record.Drained.Except([member])],
-                },
+            {
+                State: OperationState.Succeeded,
+                Request: { Kind: OperationKind.Undrain or OperationKind.Forget, Member: { } member }
+            } => record with
+            {
+                Drained = [.. record.Drained.Except([member])],
+            },
             { State: OperationState.Succeeded, Request.Kind: OperationKind.Verify } => record with
             {
                 VerifiedAt = operation.StartedAt,

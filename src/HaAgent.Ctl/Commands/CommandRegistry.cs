@@ -35,6 +35,7 @@ internal static class CommandRegistry
         new SwitchoverCommand(),
         new TopologyCommand(),
         new UndrainCommand(),
+        new ForgetCommand(),
         new UpgradeCommand(),
         new VersionCommand(),
         new WhyCommand(),

@@ -119,7 +119,7 @@ public static class ClusterFindings
             var finding = FindingCatalog.MemberMissing.Warning(
                 "the agent is down or cannot reach the DCS",
                 "its member key is gone",
-                "Start the agent on its host. A member that was removed is forgotten after member_slots_ttl.",
+                "Start the agent on its host. If the member was removed, run haagentctl forget.",
                 AdviceCommands.StartAgent()
             );
             yield return finding with

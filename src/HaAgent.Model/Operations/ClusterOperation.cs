@@ -70,6 +70,10 @@ public sealed record ClusterOperation(
     public StepOutcome? GetOutcome(string member) =>
         Array.FindLast(Finished, finished => finished.Step.Member == member)?.Outcome;
 
+    /// <summary>Returns the slot of the member that is being forgotten now, or an empty string.</summary>
+    public string GetSlotToRelease() =>
+        IsRunning && Current?.Action == StepAction.ReleaseSlot ? new NodeName(Request.Member ?? "").ToSlotName() : "";
+
     /// <summary>Returns the state as a printable clause without secrets.</summary>
     public string Describe() =>
         PrintableText.Escape(
@@ -92,7 +96,7 @@ public sealed record ClusterOperation(
 }
 
 /// <summary>The body of <c>POST /operation</c>.</summary>
-/// <param name="Member">The member to drain, to return to service, or on which a cutover creates the data.</param>
+/// <param name="Member">The member to drain, undrain or forget, or on which a cutover creates the data.</param>
 /// <param name="KeepLeader">Whether a rollout restarts the leader instead of switching over.</param>
 /// <param name="DrainSeconds">How long a member fails the health check for reads before it may stop.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
@@ -126,6 +130,7 @@ public sealed record OperationRequest(
             OperationKind.DiscardOld => "removal of the old data",
             OperationKind.Drain => $"drain of {Member}",
             OperationKind.Undrain => $"return of {Member} to service",
+            OperationKind.Forget => $"removal of {Member}",
             OperationKind.Backup => $"{Type.ToString().ToLowerInvariant()} backup",
             OperationKind.Verify => "restore test",
             _ => "rollout",
@@ -138,6 +143,7 @@ public enum OperationKind
     Rollout,
     Drain,
     Undrain,
+    Forget,
     Backup,
     Verify,
     Restore,

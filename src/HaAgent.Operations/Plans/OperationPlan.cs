@@ -25,6 +25,7 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
             OperationKind.Rollout => new RolloutPlan(cluster, operation),
             OperationKind.Drain => new DrainPlan(cluster, operation),
             OperationKind.Undrain => new UndrainPlan(cluster, operation),
+            OperationKind.Forget => new ForgetPlan(cluster, operation),
             OperationKind.Backup or OperationKind.Verify => new BackupPlan(cluster, operation),
             OperationKind.Restore => new RestorePlan(cluster, operation),
             OperationKind.Upgrade => new UpgradePlan(cluster, operation),

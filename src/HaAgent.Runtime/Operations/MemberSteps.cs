@@ -10,7 +10,7 @@ using HaAgent.Runtime.Status;
 
 namespace HaAgent.Runtime.Operations;
 
-/// <summary>Executes the steps of a rollout and of a drain. It changes the server only through the HA loop.</summary>
+/// <summary>Executes the steps that maintain a member. It changes the server only through the HA loop.</summary>
 public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
 {
     /// <returns>Null if the step was planned for another role than this member has now.</returns>
@@ -40,6 +40,13 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
                 return new();
             case StepAction.CatchUp:
                 await member.CatchUpAsync(operation, cancellationToken);
+                return new();
+            case StepAction.ReleaseSlot:
+                await member.WaitAsync(
+                    "the leader still retains the slot",
+                    status => status.Cluster?.Status.RetainSlots.Contains(operation.GetSlotToRelease()) == false,
+                    cancellationToken
+                );
                 return new();
             default:
                 return null;

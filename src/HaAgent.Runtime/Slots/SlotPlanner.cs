@@ -73,6 +73,11 @@ internal static class SlotPlanner
             retained = retained.SetItems(cluster.Status.RetainSlots.Select(name => KeyValuePair.Create(name, view.At)));
         }
 
+        if (cluster.Operations.Last is { } operation)
+        {
+            retained = retained.Remove(operation.GetSlotToRelease());
+        }
+
         // Skip member keys that were never readable. Such a key may belong to no server, and its slot would retain WAL
         // forever.
         var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });

@@ -119,6 +119,23 @@ public class RolloutTests : PoolerTestBase
         await RunAsync("events", expected: $"the drain of {leader.Name} was aborted");
     }
 
+    [Fact]
+    public async Task ForgetDropsOnlyTheSlotOfTheNamedMember()
+    {
+        var leader = await StartAsync(Options);
+        await WaitForSyncStandbysAsync(1);
+        var replicas = Cluster.Nodes.Except([leader]).ToList();
+        await RunAsync("forget x --force", exitCode: 1, "has no member");
+        await RunAsync($"forget {replicas[0].Name} --force", exitCode: 1, "is still listed");
+        await Task.WhenAll(replicas.Select(replica => Cluster.KillHostAndRevokeLeaseAsync(replica)));
+
+        await RunAsync($"forget {replicas[0].Name} --force");
+
+        await Eventually.HoldsAsync("only the other slot remains", LongTimeout, async () =>
+            await leader.QueryAsync("SELECT string_agg(slot_name, ',') FROM pg_replication_slots") == replicas[1].Name
+        );
+    }
+
     private Task RunAsync(string command, int exitCode = 0, string expected = "") =>
         Cluster.Ctl.ExpectAsync(command, exitCode, expected);
 

@@ -1,0 +1,28 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Operations.Plans;
+
+/// <summary>Ends the retention of WAL for a member that will not return.</summary>
+internal sealed class ForgetPlan(ClusterState cluster, ClusterOperation operation) : OperationPlan(cluster, operation)
+{
+    public override string PointOfNoReturn => "The release of the slot. Afterward, the member may need a base backup.";
+
+    private NodeName Name => new(Operation.Request.Member ?? "");
+
+    private bool IsRetained => Cluster.Status.RetainSlots.Contains(Name.ToSlotName());
+
+    public override IEnumerable<OperationStep> GetSteps() => IsRetained ? [new(StepAction.ReleaseSlot, Leader)] : [];
+
+    public override string? FindObstacle() =>
+        Cluster.Members.FirstOrDefault(member => member.Name.ToSlotName() == Name.ToSlotName()) is { } listed
+            ? $"{listed.Name} is still listed; stop its agent, and wait until haagentctl list omits it"
+            : base.FindObstacle() ?? FindPause();
+
+    protected override string? FindOwnRefusal(HaSettings settings) =>
+        IsRetained || Cluster.Operations.IsDrained(Name)
+            ? null
+            : $"the cluster has no member \"{Name}\", or has already forgotten it";
+}
