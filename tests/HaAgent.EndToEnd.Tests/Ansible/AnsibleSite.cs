@@ -115,6 +115,19 @@ internal sealed partial class AnsibleSite : IAsyncDisposable
             Timeout
         );
 
+    /// <summary>Upgrades to a copy of the package that has the version 999.</summary>
+    public async Task UpgradeAgentsAsync()
+    {
+        await Controller.RunAsync(
+            """
+            dpkg-deb --raw-extract /packages/haagent_*_amd64.deb ~/newer
+            sed -i 's/^Version:.*/Version: 999/' ~/newer/DEBIAN/control
+            dpkg-deb -Znone --build ~/newer
+            """
+        );
+        await RunAsync("upgrade_agent -e haagent_package=/root/newer.deb");
+    }
+
     public async Task<DeploymentHost> GetLeaderAsync(string observer) =>
         this[await this[observer].RunAsync(@"haagentctl list -f tsv | grep -P '\tLeader\t' | cut -f2")];
 

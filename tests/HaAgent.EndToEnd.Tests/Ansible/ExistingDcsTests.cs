@@ -27,7 +27,13 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         Assert.Contains("The rollout has failed", await _site.RunFailingAsync("deploy"), StringComparison.Ordinal);
         await _site["node1"].RunAsync("! haagentctl show-config | grep missing");
 
-        await _site["node1"].RunAsync("haagentctl edit-config --force -p lock_timeout=7s");
+        await _site["node1"]
+            .RunAsync("haagentctl edit-config --force -p lock_timeout=7s -s loop_wait=2; haagentctl pause --wait");
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 10MB}");
+        await _site.RunAsync("deploy");
+        Assert.Equal("10MB", await _site["node2"].QueryAsync("SHOW work_mem"));
+        await _site["node1"].RunAsync("haagentctl resume --wait");
+
         await _site.WriteInventoryAsync([1, 2], Dcs, FloatingIp);
         await _site.InterruptAsync("deploy", "Enable the agent");
         await _site.RunAsync("deploy");

@@ -60,6 +60,11 @@ public sealed class MembershipTests : IAsyncDisposable
         await _site["node4"].RunAsync("haagentctl doctor --skip dcs_version; haagentctl rollout --dry-run");
         await _site.WriteInventoryAsync([4, 2, 3], Variables);
         await _site.AssertUnchangedAsync("deploy");
+
+        // The addresses of etcd have changed since the agents started.
+        await _site.UpgradeAgentsAsync();
+        var leader = await _site.GetLeaderAsync("node2");
+        Assert.Equal("2", await leader.QueryAsync("SELECT count(*) FROM pg_replication_slots"));
     }
 
     private async Task AssertRefusesBadInputAsync()

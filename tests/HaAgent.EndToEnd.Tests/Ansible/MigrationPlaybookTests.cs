@@ -27,6 +27,16 @@ public sealed class MigrationPlaybookTests : IAsyncDisposable
         var servers = await _site.Controller.RunAsync(DescribeServers);
         await _site.WriteInventoryAsync([1, 2]);
 
+        const string DropIn = "/etc/systemd/system/haagent.service.d/fail.conf";
+        await _site["node2"].RunAsync($"printf '[Service]\nExecStartPre=false\n' | install -Dm644 /dev/stdin {DropIn}");
+        Assert.Contains(
+            "did not take over",
+            await _site.RunFailingAsync("migrate_from_patroni"),
+            StringComparison.Ordinal
+        );
+        await _site["node2"].RunAsync("systemctl is-active patroni; ! haagentctl list | grep Maintenance");
+        await _site["node2"].RunAsync($"rm {DropIn}; systemctl daemon-reload");
+
         await _site.InterruptAsync("migrate_from_patroni", "Wait until the new agent manages the member");
         await _site.RunAsync("migrate_from_patroni");
         await AssertAgentsAsync("haagent", "patroni");

@@ -105,16 +105,9 @@ public sealed partial class TutorialTests : IAsyncDisposable
 
     private async Task AssertUpgradesAgentAsync()
     {
-        await _site.Controller.RunAsync(
-            """
-            dpkg-deb --raw-extract /packages/haagent_*_amd64.deb ~/newer
-            sed -i 's/^Version:.*/Version: 999/' ~/newer/DEBIAN/control
-            dpkg-deb -Znone --build ~/newer
-            """
-        );
         var leader = await _site.GetLeaderAsync("node1");
         var started = await leader.QueryAsync("SELECT pg_postmaster_start_time()");
-        await _site.RunAsync("upgrade_agent -e haagent_package=/root/newer.deb");
+        await _site.UpgradeAgentsAsync();
         await leader.RunAsync("dpkg-query --show haagent | grep -w 999");
         Assert.Equal(started, await leader.QueryAsync("SELECT pg_postmaster_start_time()"));
     }

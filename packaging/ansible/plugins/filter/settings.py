@@ -16,6 +16,15 @@ def merge_patch(wanted, previous):
     return patch
 
 
+def reverse_patch(patch, original):
+    """Returns the patch that restores the original values of everything that a patch has set or removed."""
+    reverse = {}
+    for key, value in patch.items():
+        old = original.get(key)
+        reverse[key] = reverse_patch(value, old) if isinstance(value, Mapping) and isinstance(old, Mapping) else old
+    return reverse
+
+
 class FilterModule:
     def filters(self):
-        return {"merge_patch": merge_patch}
+        return {"merge_patch": merge_patch, "reverse_patch": reverse_patch}

@@ -23,6 +23,7 @@ dynamic_config: {description: The dynamic configuration that the role last appli
 import glob
 import json
 import os
+import pwd
 import re
 import struct
 
@@ -65,6 +66,16 @@ def find_data_dirs(data_dir):
     return sorted(found)
 
 
+def has_shared_parent(data_dir):
+    parent, name = os.path.split(data_dir)
+    if not os.path.isdir(parent) or set(os.listdir(parent)) <= {name, "lost+found"}:
+        return False
+    try:
+        return os.stat(parent).st_uid != pwd.getpwnam("postgres").pw_uid
+    except KeyError:
+        return True
+
+
 def find_listening_ports():
     rows = [line.split() for table in ("tcp", "tcp6") for line in read_text("/proc/net", table).splitlines()[1:]]
     return sorted({int(row[1].split(":")[1], 16) for row in rows if row[3] == TCP_LISTEN})
@@ -90,6 +101,7 @@ def describe_host(module):
         "system_id": read_system_id(data_dir),
         "version": read_text(data_dir, "PG_VERSION"),
         "data_dirs": find_data_dirs(data_dir),
+        "has_shared_parent": has_shared_parent(data_dir),
         "has_etcd_data": os.path.isdir(os.path.join(module.params["etcd_dir"], "member/wal")),
         "has_agent": os.path.exists("/usr/bin/haagent"),
         "has_agent_config": os.path.lexists("/etc/haagent/haagent.yml"),

@@ -24,7 +24,7 @@ haagent_ca_certificate: ""
 haagent_ca_key: ""
 haagent_certificate_days: 825
 haagent_certificate_names: []
-haagent_hardening: true
+haagent_hardening: "{{ not _haagent_has_scripts }}"
 haagent_local_config: {}
 haagent_dynamic_config: {}
 haagent_package: ""

@@ -123,9 +123,10 @@ argument_specs:
         type: list
         elements: str
       haagent_hardening:
-        description: Sandboxes the service. Set it to false if your scripts need C(sudo).
+        description: >-
+          Sandboxes the service, which prevents C(sudo). The default is true unless your variables name a script, such
+          as a callback or an C(archive_command).
         type: bool
-        default: true
       haagent_local_config:
         description: Settings to merge into the agent's file, such as C(tags). They may differ between the hosts.
         type: dict

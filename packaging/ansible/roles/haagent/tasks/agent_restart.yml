@@ -2,12 +2,18 @@
 - name: Restart this member
   when: inventory_hostname == _haagent_turn
   vars:
-    _haagent_drains: "{{ _haagent_members | length > 1 }}"
+    _haagent_drain_marker: "{{ _haagent_state_dir }}/drained"
   block:
+    - name: Find out whether an operator has drained the member
+      ansible.builtin.command: "{{ _haagent_ctl }} list"
+      register: _haagent_table
+      changed_when: false
+
     - name: Take the member out of service
-      ansible.builtin.command: "{{ _haagent_ctl }} drain {{ haagent_cluster }} {{ inventory_hostname }} --force"
+      ansible.builtin.shell: >-
+        touch {{ _haagent_drain_marker }} && {{ _haagent_ctl }} drain {{ inventory_hostname }} --force --reason Ansible
       changed_when: true
-      when: _haagent_drains
+      when: _haagent_members | length > 1 and (' ' ~ inventory_hostname ~ ' is drained') not in _haagent_table.stdout
 
     - name: Restart the agent and PostgreSQL
       ansible.builtin.systemd:
@@ -21,9 +27,9 @@
         _haagent_awaited: "{{ _haagent_members }}"
 
     - name: Return the member to service
-      ansible.builtin.command: "{{ _haagent_ctl }} undrain {{ haagent_cluster }} {{ inventory_hostname }} --force"
-      changed_when: true
-      when: _haagent_drains
+      ansible.builtin.shell:
+        cmd: "{{ _haagent_ctl }} undrain {{ inventory_hostname }} --force --reason Ansible && rm {{ _haagent_drain_marker }}"
+        removes: "{{ _haagent_drain_marker }}"
 
     - name: Record the restart
       ansible.builtin.file:

@@ -42,7 +42,13 @@
     _haagent_awaited: "{{ _haagent_members }}"
 
 - name: Release the slot of the removed member
-  ansible.builtin.include_tasks: forget_member.yml
+  ansible.builtin.command: "{{ _haagent_ctl }} forget {{ haagent_remove }} --force --reason Ansible"
+  register: _haagent_forgotten
+  until: "'is still listed' not in _haagent_forgotten.stderr"
+  retries: "{{ _haagent_retries }}"
+  delay: 2
+  changed_when: _haagent_forgotten.rc == 0
+  failed_when: _haagent_forgotten.rc != 0 and 'has no member' not in _haagent_forgotten.stderr
   when: _haagent_is_first and haagent_remove is defined and not ansible_check_mode
 
 - name: Set up HAProxy
@@ -60,15 +66,16 @@
 - name: Apply the dynamic configuration
   ansible.builtin.import_tasks: dynamic_config.yml
 
+- name: Identify the present leader
+  ansible.builtin.include_tasks: identify.yml
+  when: not ansible_check_mode and _haagent_members | map('extract', hostvars, '_haagent_needs_restart') is any
+
 - name: Restart the services whose unit has changed, the leader last
   ansible.builtin.include_tasks: agent_restart.yml
-  loop: "{{ _haagent_members | reject('==', _haagent_first_leader) | list + [_haagent_first_leader] }}"
+  loop: "{{ _haagent_leader_last }}"
   loop_control:
     loop_var: _haagent_turn
-  vars:
-    _haagent_first_leader: >-
-      {{ hostvars[_haagent_members[0]]._haagent_list.stdout | from_json | selectattr('Role', '==', 'Leader') | map(attribute='Member') | join }}
-  when: not ansible_check_mode and hostvars[_haagent_turn]._haagent_needs_restart
+  when: hostvars[_haagent_turn]._haagent_needs_restart
 
 - name: Enlarge the pools for a raised max_connections, and remove the old users of the console
   ansible.builtin.include_tasks: pgbouncer_settings.yml

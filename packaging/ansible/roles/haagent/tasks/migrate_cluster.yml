@@ -72,3 +72,10 @@
       ansible.builtin.file:
         path: "{{ _haagent_pause_marker }}"
         state: absent
+
+- name: Report the failed exchange
+  ansible.builtin.fail:
+    msg: >-
+      {{ _haagent_new_service }} did not take over, so {{ _haagent_old_service }} runs again on this host, and the pause
+      has ended. Read 'journalctl -u {{ _haagent_new_service }}', and run the playbook again.
+  when: _haagent_exchange_failed is defined

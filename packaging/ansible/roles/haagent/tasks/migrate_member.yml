@@ -1,6 +1,9 @@
 ---
 - name: Exchange this member's agent
-  when: inventory_hostname == _haagent_turn
+  when:
+    - inventory_hostname == _haagent_turn
+    - not ansible_play_hosts | map('extract', hostvars) | selectattr('_haagent_exchange_failed', 'defined') | list
+  any_errors_fatal: false
   block:
     # One command keeps the gap in the health checks short.
     - name: Stop the old agent and start the new one # noqa: command-instead-of-module
@@ -31,8 +34,7 @@
       ansible.builtin.shell: systemctl disable --now {{ _haagent_new_service | quote }}; systemctl enable --now {{ _haagent_old_service | quote }}
       changed_when: true
 
-    - name: Report the failed exchange
-      ansible.builtin.fail:
-        msg: >-
-          {{ _haagent_new_service }} did not take over, so {{ _haagent_old_service }} runs again. THE CLUSTER IS STILL
-          PAUSED. Read 'journalctl -u {{ _haagent_new_service }}'. Either playbook of the migration ends the pause.
+    # Both agents can share a cluster, so the pause can end without the remaining exchanges.
+    - name: Skip the other members
+      ansible.builtin.set_fact:
+        _haagent_exchange_failed: true

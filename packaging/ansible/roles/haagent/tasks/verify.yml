@@ -22,10 +22,9 @@
 - name: Wait until doctor finds no fault
   ansible.builtin.command: "{{ _haagent_ctl }} doctor --format json"
   register: _haagent_diagnosis
-  until: >-
-    _haagent_diagnosis.attempts | default(0) >= 20
-    or not (_haagent_diagnosis.stdout or '{"problems": []}') | from_json | dict2items | selectattr('key', '==', 'problems')
-    | map(attribute='value') | flatten | rejectattr('is_about_setup') | list
+  vars:
+    _haagent_found: "{{ (_haagent_diagnosis.stdout | default('{}', true) | from_json).problems | default([]) }}"
+  until: _haagent_found | map(attribute='is_about_setup') is all or _haagent_diagnosis.attempts | default(0) >= 20
   retries: 21
   delay: 3
   changed_when: false

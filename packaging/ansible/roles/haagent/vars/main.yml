@@ -104,6 +104,9 @@ _haagent_certificates:
 _haagent_dynamic_config: >-
   {{ lookup('ansible.builtin.template', 'dynamic.yml.j2') | from_yaml
      | combine({'postgresql': {'parameters': haagent_parameters}}, haagent_dynamic_config, recursive=true) }}
+_haagent_has_scripts: >-
+  {{ [haagent_local_config, haagent_dynamic_config, haagent_parameters] | to_json(vault_to_text=true)
+     is search('(callbacks|before_stop|pre_promote|post_bootstrap|post_init|command)":') }}
 _haagent_max_connections: "{{ _haagent_dynamic_config.postgresql.parameters.max_connections }}"
 
 # For each database, a server has a pool from every member, and its own host's pool for reads. The reserve is for
