@@ -10,7 +10,7 @@ options:
   etcd_dir: {description: The data directory of etcd., type: path, required: true}
   state_dir: {description: The directory of the role's own files., type: path, required: true}
   certificates: {description: The paths of PEM files., type: list, elements: path, required: true}
-  inputs: {description: The patterns of the files that each handler applies., type: dict, required: true}
+  inputs: {description: The paths of the files that each handler applies., type: dict, required: true}
 """
 
 RETURN = """
@@ -88,8 +88,8 @@ def find_active_services(module):
     return [service for service, state in zip(SERVICES, states) if state not in ("inactive", "failed", "unknown")]
 
 
-def is_newer(patterns, stamp):
-    return any(os.path.getctime(path) > os.path.getmtime(stamp) for pattern in patterns for path in glob.glob(pattern))
+def is_newer(paths, stamp):
+    return any(os.path.getctime(path) > os.path.getmtime(stamp) for path in paths if os.path.exists(path))
 
 
 def describe_host(module):
