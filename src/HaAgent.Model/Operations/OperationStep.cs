@@ -23,7 +23,7 @@ public sealed record OperationStep(StepAction Action, string Member)
             StepAction.RestartLeader => $"restart the leader {Member}",
             StepAction.Switchover => $"switch over from {Member}, which restarts as a replica",
             StepAction.LeaveService => $"take {Member} out of elections, synchronous replication and the read port",
-            StepAction.ReleaseSlot => $"release the slot that {Member} retains for the removed member",
+            StepAction.ReleaseSlot => $"release the removed member's replication slot on {Member}",
             StepAction.CheckRepository => $"check the backup repository from {Member}",
             StepAction.Backup => $"back up {Member}",
             StepAction.ArchiveWal => $"archive the current WAL of {Member}",

@@ -43,7 +43,7 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
                 return new();
             case StepAction.ReleaseSlot:
                 await member.WaitAsync(
-                    "the leader still retains the slot",
+                    "the leader still retains the removed member's replication slot",
                     status => status.Cluster?.Status.RetainSlots.Contains(operation.GetSlotToRelease()) == false,
                     cancellationToken
                 );

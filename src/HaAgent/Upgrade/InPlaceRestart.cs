@@ -116,7 +116,9 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         }
     }
 
-    /// <summary>Accepts new addresses of the same DCS, such as those after the replacement of an etcd member.</summary>
+    /// <summary>Returns the path of a changed setting that prevents a restart in place, or null.</summary>
+    /// <remarks>New addresses of the same DCS, as after the replacement of an etcd member, do not prevent it.</remarks>
+    /// <exception cref="ConfigurationException">The DCS cannot be read with the new settings.</exception>
     private async Task<string?> FindIncompatibleChangeAsync(LocalConfiguration current, ClusterState cluster)
     {
         var (name, section) = DcsSections.Require(current.Root);

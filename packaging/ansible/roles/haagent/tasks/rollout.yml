@@ -23,8 +23,9 @@
     - name: Report the failed rollout
       ansible.builtin.fail:
         msg: >-
-          The rollout has failed, so this run's changes to the dynamic configuration are undone. Correct the inventory,
-          and run the playbook again. {{ _haagent_rollout.stderr }}
+          The rollout has failed, so this run's changes to the dynamic configuration are undone. Changes to
+          haagent_pg_hba and haagent_local_config stay in the members' files. Correct the inventory, and run the playbook
+          again before PostgreSQL restarts. {{ _haagent_rollout.stderr | replace(' Nothing was changed.', '') }}
 
 # A pause or a running backup prevents a rollout, but most settings need only a reload.
 - name: Check that no rollout was needed
