@@ -186,8 +186,17 @@ internal static class WantedSlots
     /// Returns the permanent slots that this node should have. A replica with the <c>nofailover</c> tag gets none. A
     /// replica that is only temporarily ineligible keeps its slots, and so does the primary regardless of its tags.
     /// </summary>
-    private static IEnumerable<PermanentSlot> GetPermanent(NodeView view, SqlReading.Answered sql) =>
-        sql.InRecovery && Disqualification.Find(view)?.Id == ReasonId.NoFailoverTag ? [] : view.Settings.PermanentSlots;
+    private static IEnumerable<PermanentSlot> GetPermanent(NodeView view, SqlReading.Answered sql)
+    {
+        if (!sql.InRecovery || Disqualification.Find(view)?.Id != ReasonId.NoFailoverTag)
+        {
+            return view.Settings.PermanentSlots;
+        }
+
+        // A drain sets the tag too. Copying a logical slot again afterward would need a restart.
+        var isDrained = view.Cluster?.Operations.IsDrained(view.Self) == true;
+        return view.Settings.PermanentSlots.Where(slot => isDrained && sql.Slots.Any(own => own.Name == slot.Name));
+    }
 
     private static bool IsRestarting(Member member) =>
         member.State is PostgresState.Stopping or PostgresState.Starting or PostgresState.Restarting;

@@ -140,6 +140,17 @@ public class PermanentSlotTests
         );
     }
 
+    [Fact]
+    public void KeepsSlots_OnDrainedReplica()
+    {
+        var replica = WithPermanentSlots(Given.Replica()).WithTags(t => t with { NoFailover = true });
+        var drained = replica.WithCluster(c =>
+            c with { Operations = c.Operations with { Drained = [replica.Self.Value] } }
+        );
+
+        Assert.Empty(GetChanges(drained, Physical("backup"), Logical("cdc")).OfType<SlotChange.Drop>());
+    }
+
     /// <summary>
     /// The replica can become leader again after a rewind or a corrected setting, and subscribers then need their
     /// slots.
