@@ -73,10 +73,15 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
         yield return "    balance roundrobin";
         yield return $"    option httpchk OPTIONS {backend.Check.Target}";
         yield return "    http-check expect status 200";
-        var keepsSessions = layout.HoldsClients && backend.Check.Kind != HaProxyCheckKind.Reader;
+
+        // Other checks for reads promise something about the data, such as a limit on its lag.
+        var isPlainReplica = backend.Check.Target is "/replica" or "/replica?pgbouncer=up";
+        var keepsSessions = isPlainReplica || (layout.HoldsClients && backend.Check.Kind != HaProxyCheckKind.Reader);
         if (keepsSessions)
         {
-            yield return "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
+            yield return isPlainReplica
+                ? "    # Running queries can finish on a replica that is being drained."
+                : "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
             yield return "    # Only the connections to a lost host are closed, after 30 s without an acknowledgement.";
             yield return "    srvtcpka-idle 10s";
             yield return "    srvtcpka-intvl 5s";

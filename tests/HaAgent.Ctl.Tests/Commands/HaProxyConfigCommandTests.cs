@@ -93,6 +93,7 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.Contains("server n0 10.0.0.1:6432 ", sections[1], StringComparison.Ordinal);
         Assert.Contains("shutdown-sessions", sections[1], StringComparison.Ordinal);
         Assert.Contains($"OPTIONS /replica{query}\n", sections[2], StringComparison.Ordinal);
+        Assert.DoesNotContain("shutdown-sessions", sections[2], StringComparison.Ordinal);
     }
 
     [Theory]
