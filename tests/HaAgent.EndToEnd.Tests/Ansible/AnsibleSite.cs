@@ -99,8 +99,12 @@ internal sealed partial class AnsibleSite : IAsyncDisposable
         Assert.DoesNotMatch(Changes(), output);
     }
 
-    public async Task AssertUnchangedAsync(string arguments) =>
-        Assert.DoesNotMatch(Changes(), await RunAsync(arguments));
+    public async Task AssertUnchangedAsync(string arguments)
+    {
+        var output = await RunAsync(arguments);
+        var changed = output.Split("\nTASK ").Where(task => task.Contains("\nchanged: ", StringComparison.Ordinal));
+        Assert.False(Changes().IsMatch(output), string.Join('\n', changed));
+    }
 
     /// <summary>Kills a playbook when it begins a task or a handler.</summary>
     public Task InterruptAsync(string arguments, string task) =>

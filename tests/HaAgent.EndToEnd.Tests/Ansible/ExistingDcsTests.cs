@@ -26,6 +26,9 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {shared_preload_libraries: missing}");
         Assert.Contains("The rollout has failed", await _site.RunFailingAsync("deploy"), StringComparison.Ordinal);
         await _site["node1"].RunAsync("! haagentctl show-config | grep missing");
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_pg_hba: [hostssl all all all misspelled]");
+        await _site.RunFailingAsync("deploy");
+        await _site["node2"].WaitUntilAsync("! grep misspelled /var/lib/postgresql/demo/data/pg_hba.conf");
 
         await _site["node1"]
             .RunAsync("haagentctl edit-config --force -p lock_timeout=7s -s loop_wait=2; haagentctl pause --wait");
@@ -44,6 +47,8 @@ public sealed class ExistingDcsTests : IAsyncDisposable
             await leader.QueryAsync("SELECT current_setting('work_mem'), current_setting('lock_timeout')")
         );
 
+        await _site["node2"].RunAsync("haagentctl drain node2 --drain-time 0 --force; systemctl stop haagent");
+        await _site.AssertRefusedAsync("deploy", "This member is drained and stopped");
         await _site.RunAsync("remove_member -e haagent_remove=node2 -e haagent_delete_data=node2");
         await _site["node2"].RunAsync("test ! -e /var/lib/postgresql/demo/data");
     }

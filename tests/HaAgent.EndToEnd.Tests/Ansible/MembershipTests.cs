@@ -15,7 +15,7 @@ public sealed class MembershipTests : IAsyncDisposable
     [
         "haagent_pgbouncer: true",
         "haagent_backup: {path: /mnt/backup}",
-        "haagent_ca_certificate: /root/ca.crt",
+        "haagent_ca_certificate: ca.crt",
         "haagent_ca_key: /root/ca.key",
     ];
 
@@ -61,10 +61,14 @@ public sealed class MembershipTests : IAsyncDisposable
         await _site.WriteInventoryAsync([4, 2, 3], Variables);
         await _site.AssertUnchangedAsync("deploy");
 
+        await _site.WriteInventoryAsync([4, 2, 3], [.. Variables, "haagent_pgbouncer_settings: {pool_mod: session}"]);
+        await _site.AssertRefusedAsync("deploy", "unknown parameter: pgbouncer/pool_mod");
+
         // The addresses of etcd have changed since the agents started.
         await _site.UpgradeAgentsAsync();
         var leader = await _site.GetLeaderAsync("node2");
         Assert.Equal("2", await leader.QueryAsync("SELECT count(*) FROM pg_replication_slots"));
+        await _site["node4"].RunAsync("runuser -u postgres -- pgbackrest info | grep 'status: ok'");
     }
 
     private async Task AssertRefusesBadInputAsync()
@@ -73,6 +77,10 @@ public sealed class MembershipTests : IAsyncDisposable
         await _site.AssertRefusedAsync("deploy", "UNREACHABLE");
         await _site.WriteInventoryAsync([1, 2, 3], "haagent_backup: {path: /srv}");
         await _site.AssertRefusedAsync("deploy", "not a directory that all members share");
+        await _site.WriteInventoryAsync([1, 2, 3], Variables);
+        await _site.Controller.RunAsync("touch /mnt/backup/other");
+        await _site.AssertRefusedAsync("deploy", "Give an empty directory");
+        await _site.Controller.RunAsync("rm /mnt/backup/other");
 
         await _site.WriteInventoryAsync([1, 2], "haagent_watchdog: true", "haagent_pgbouncr: true");
         await _site["node2"]

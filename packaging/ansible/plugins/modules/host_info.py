@@ -17,6 +17,7 @@ RETURN = """
 host: {description: The state of the host., type: dict, returned: always}
 secrets: {description: This host's copy of the generated secrets., type: dict, returned: always}
 passwords: {description: The contents of the password files., type: dict, returned: always}
+agent_config: {description: The contents of the agent's configuration file., type: str, returned: always}
 dynamic_config: {description: The dynamic configuration that the role last applied., type: dict, returned: always}
 """
 
@@ -70,10 +71,14 @@ def has_shared_parent(data_dir):
     parent, name = os.path.split(data_dir)
     if not os.path.isdir(parent) or set(os.listdir(parent)) <= {name, "lost+found"}:
         return False
+    return all(os.stat(parent).st_uid != user.pw_uid for user in find_postgres_user())
+
+
+def find_postgres_user():
     try:
-        return os.stat(parent).st_uid != pwd.getpwnam("postgres").pw_uid
+        return [pwd.getpwnam("postgres")]
     except KeyError:
-        return True
+        return []
 
 
 def find_listening_ports():
@@ -105,6 +110,7 @@ def describe_host(module):
         "has_etcd_data": os.path.isdir(os.path.join(module.params["etcd_dir"], "member/wal")),
         "has_agent": os.path.exists("/usr/bin/haagent"),
         "has_agent_config": os.path.lexists("/etc/haagent/haagent.yml"),
+        "uids": {user.pw_name: user.pw_uid for user in pwd.getpwall() + find_postgres_user()},
         "has_watchdog": os.path.exists("/dev/watchdog"),
         "ports": find_listening_ports(),
         "active": find_active_services(module),
@@ -131,6 +137,7 @@ def main():
         host=describe_host(module),
         secrets=read_json(module.params["state_dir"], "secrets.json"),
         passwords={os.path.basename(path): read_text(path) for path in glob.glob("/etc/haagent/passwords/*")},
+        agent_config=read_text("/etc/haagent/haagent.yml"),
         dynamic_config=read_json(module.params["state_dir"], "dynamic.json"),
     )
 

@@ -28,6 +28,7 @@ haagent_hardening: "{{ not _haagent_has_scripts }}"
 haagent_local_config: {}
 haagent_dynamic_config: {}
 haagent_package: ""
+haagent_drain_time: 10
 haagent_timeout: 300
 haagent_renew_certificates: false
 haagent_rotate_passwords: false

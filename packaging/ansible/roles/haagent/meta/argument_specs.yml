@@ -111,9 +111,9 @@ argument_specs:
         type: list
         elements: str
       haagent_ca_certificate:
-        description: A PEM file on the controller with all CAs to trust. The default is a generated CA.
+        description: A PEM file, relative to the inventory, with all CAs to trust. The default is a generated CA.
       haagent_ca_key:
-        description: A PEM file on the controller with the key of the CA that signs. It may be in a vault.
+        description: A PEM file, relative to the inventory, with the key of the CA that signs. It may be in a vault.
       haagent_certificate_days:
         description: The lifetime of new certificates.
         type: int
@@ -135,6 +135,10 @@ argument_specs:
         type: dict
       haagent_package: &package
         description: HaAgent's package file on the controller. The default is the one in this collection.
+      haagent_drain_time:
+        description: The seconds that running queries get before a replica is restarted or removed.
+        type: int
+        default: 10
       haagent_timeout: &timeout
         description: The seconds to wait for a member. Raise it if a base backup takes longer.
         type: int

@@ -4,16 +4,12 @@
   vars:
     _haagent_drain_marker: "{{ _haagent_state_dir }}/drained"
   block:
-    - name: Find out whether an operator has drained the member
-      ansible.builtin.command: "{{ _haagent_ctl }} list"
-      register: _haagent_table
-      changed_when: false
-
     - name: Take the member out of service
       ansible.builtin.shell: >-
-        touch {{ _haagent_drain_marker }} && {{ _haagent_ctl }} drain {{ inventory_hostname }} --force --reason Ansible
+        {{ _haagent_ctl }} drain {{ inventory_hostname }} --dry-run && touch {{ _haagent_drain_marker }}
+        && {{ _haagent_ctl }} drain {{ inventory_hostname }} {{ _haagent_drain_options }}
       changed_when: true
-      when: _haagent_members | length > 1 and (' ' ~ inventory_hostname ~ ' is drained') not in _haagent_table.stdout
+      when: _haagent_members | length > 1 and (' ' ~ inventory_hostname ~ ' is drained') not in _haagent_initial_table.stdout
 
     - name: Restart the agent and PostgreSQL
       ansible.builtin.systemd:

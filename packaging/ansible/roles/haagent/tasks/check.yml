@@ -16,6 +16,14 @@
   check_mode: false
   when: "'haagent' in _haagent_host.active"
 
+- name: List the drained members
+  ansible.builtin.command: "{{ _haagent_ctl }} list"
+  register: _haagent_initial_table
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: "'haagent' in _haagent_host.active"
+
 - name: List the members of etcd
   ansible.builtin.command: "{{ _haagent_etcdctl }} member list --write-out json"
   register: _haagent_initial_etcd_list
@@ -45,4 +53,4 @@
 
 - name: Check the shared directory for backups
   ansible.builtin.include_tasks: check_backup_path.yml
-  when: _haagent_is_member and 'path' in haagent_backup and 'host' not in haagent_backup
+  when: _haagent_shares_backup_path

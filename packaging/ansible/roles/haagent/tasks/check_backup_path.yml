@@ -32,3 +32,25 @@
       haagent_backup.path is {{ haagent_backup.path }}, which is not a directory that all members share and root can
       write. Mount it on each member, or set haagent_backup.host. Nothing was changed.
     quiet: true
+
+- name: Look for the files of other users and clusters
+  ansible.builtin.find:
+    paths: "{{ haagent_backup.path }}"
+    file_type: any
+    excludes: [lost+found]
+    recurse: true
+    depth: 2
+  register: _haagent_backup_files
+
+- name: Check that the directory is free for this cluster
+  ansible.builtin.assert:
+    that:
+      - _haagent_host.record.components | default([]) is contains('pgbackrest') or _haagent_owners is subset([_haagent_uid | int])
+      - _haagent_with_data | length > 0 or not _haagent_stanzas
+    fail_msg: >-
+      haagent_backup.path is {{ haagent_backup.path }}, which holds another user's files or the archive of another
+      cluster named {{ haagent_cluster }}. Give an empty directory. Nothing was changed.
+    quiet: true
+  vars:
+    _haagent_owners: "{{ _haagent_backup_files.files | map(attribute='uid') | list }}"
+    _haagent_stanzas: "{{ _haagent_backup_files.files | selectattr('path', 'search', '/archive/' ~ haagent_cluster ~ '$') | list }}"

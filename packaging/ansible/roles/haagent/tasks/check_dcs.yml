@@ -33,7 +33,7 @@
         chdir: "{{ _haagent_temporary.path }}"
       register: _haagent_keys
       changed_when: false
-      failed_when: "'Cluster: ' not in _haagent_keys.stdout and 'does not exist' not in _haagent_keys.stderr"
+      failed_when: "'Cluster: ' not in _haagent_keys.stdout"
       tags: [skip_ansible_lint]
 
   always:

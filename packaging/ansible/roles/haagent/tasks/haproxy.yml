@@ -21,6 +21,15 @@
   changed_when: true
   when: ansible_facts.selinux.status | default('') == 'enabled' and 'haproxy' not in _haagent_host.applied
 
+# PGDG's package sets the mode of this directory to 0700 at each boot.
+- name: Let the agent reach HAProxy's socket
+  ansible.builtin.copy:
+    content: "a+ /var/lib/haproxy - - - - user:postgres:--x,mask::r-x\n"
+    dest: /etc/tmpfiles.d/haproxy_haagent.conf
+    mode: "0644"
+    validate: systemd-tmpfiles --create %s
+  when: ansible_facts.os_family == 'RedHat'
+
 - name: Enable HAProxy
   ansible.builtin.systemd:
     name: haproxy

@@ -58,6 +58,19 @@
       loop_control:
         loop_var: _haagent_turn
 
+    - name: Look for a running agent # noqa: command-instead-of-module
+      ansible.builtin.command: systemctl is-active {{ _haagent_old_service | quote }} {{ _haagent_new_service | quote }}
+      register: _haagent_agents
+      changed_when: false
+      failed_when: false
+
+    # Without an agent, nothing would demote a primary after the pause.
+    - name: Check that every member has an agent
+      ansible.builtin.assert:
+        that: ansible_play_hosts == ansible_play_hosts_all and _haagent_agents.rc == 0
+        fail_msg: A host is unreachable or has no agent, so the cluster stays paused. Repair it, and run the playbook again.
+        quiet: true
+
     - name: Wait until the leader has an agent
       ansible.builtin.import_tasks: wait.yml
       vars:

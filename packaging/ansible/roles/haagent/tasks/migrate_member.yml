@@ -2,6 +2,7 @@
 - name: Exchange this member's agent
   when:
     - inventory_hostname == _haagent_turn
+    - ansible_play_hosts == ansible_play_hosts_all
     - not ansible_play_hosts | map('extract', hostvars) | selectattr('_haagent_exchange_failed', 'defined') | list
   any_errors_fatal: false
   block:

@@ -33,6 +33,16 @@
   loop: "{{ _haagent_components | intersect(['etcd', 'pgbouncer']) | sort }}"
   notify: Reload systemd
 
+- name: Create the user postgres with the same ID on all members
+  ansible.builtin.user:
+    name: postgres
+    uid: "{{ _haagent_uid }}"
+    system: true
+    home: "{{ _haagent_home }}"
+    create_home: false
+    shell: /bin/bash
+  when: _haagent_is_member and _haagent_can_create_user
+
 - name: Install the packages of the distribution
   ansible.builtin.include_tasks: packages_{{ ansible_facts.os_family }}.yml
   vars:

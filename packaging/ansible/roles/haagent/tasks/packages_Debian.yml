@@ -26,10 +26,9 @@
       # apt waits for a lock, repairs the rest, or reports the problem.
       failed_when: false
 
-    - name: Install the packages without starting their services
+    - name: Install the packages
       ansible.builtin.apt:
         name: "{{ _haagent_packages }}"
         update_cache: true
         install_recommends: false
-        policy_rc_d: 101
         lock_timeout: "{{ haagent_timeout }}"

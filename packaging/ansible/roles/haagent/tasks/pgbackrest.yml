@@ -1,15 +1,12 @@
 ---
-- name: Prepare pgBackRest on the members
+- name: Create the directories of pgBackRest
+  ansible.builtin.file:
+    path: "{{ item }}"
+    state: directory
+    owner: postgres
+    mode: u+rwx,o-rwx
+  loop: "{{ ['/etc/pgbackrest'] + ([haagent_backup.path] if _haagent_shares_backup_path else []) }}"
   when: _haagent_is_member
-  block:
-    - name: Create the directories of pgBackRest
-      ansible.builtin.file:
-        path: "{{ item }}"
-        state: directory
-        owner: postgres
-        group: postgres
-        mode: u+rwx,o-rwx
-      loop: "{{ ['/etc/pgbackrest'] + ([haagent_backup.path] if 'path' in haagent_backup and 'host' not in haagent_backup else []) }}"
 
 - name: Set up the repository host
   ansible.builtin.include_tasks: pgbackrest_host.yml

@@ -14,6 +14,10 @@
     owner: postgres
     mode: "0640"
     backup: "{{ 'pgbouncer' not in _haagent_host.applied }}"
+    # PgBouncer has no option to check a file, but it refuses to run as root only after it has accepted the file.
+    validate: >-
+      sh -c 'grep -vE "^(logfile|user) " "$0" >"$0.check"; output=$(pgbouncer "$0.check" 2>&1); rm "$0.check";
+      echo "Check haagent_pgbouncer_settings. $output" >&2; echo "$output" | grep -q "not run as root"' %s
   notify: Reload PgBouncer
 
 - name: Write the users of PgBouncer's console

@@ -54,7 +54,7 @@
         quiet: true
 
     - name: Drain the member
-      ansible.builtin.command: "{{ _haagent_ctl }} drain {{ haagent_cluster }} {{ haagent_remove }} --force --reason Ansible"
+      ansible.builtin.command: "{{ _haagent_ctl }} drain {{ haagent_cluster }} {{ haagent_remove }} {{ _haagent_drain_options }}"
       changed_when: true
       when: _haagent_is_listed
 
@@ -98,6 +98,13 @@
         - /etc/haagent/haagent.yml
         - /etc/haagent/passwords
         - /etc/haagent/tls
+
+    - name: Delete the secrets of PgBouncer and pgBackRest
+      ansible.builtin.file:
+        path: /etc/{{ item }}
+        state: absent
+      loop: [pgbouncer/userlist.txt, pgbackrest/pgbackrest.conf, pgbackrest/id_ecdsa]
+      when: item | dirname in _haagent_leaving_record.components
 
     - name: Delete the data directory
       ansible.builtin.file:

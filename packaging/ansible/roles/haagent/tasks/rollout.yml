@@ -1,7 +1,7 @@
 ---
 # The rollout of an interrupted run may still be in progress.
 - name: Roll out the settings
-  ansible.builtin.command: "{{ _haagent_ctl }} rollout --force --reason Ansible"
+  ansible.builtin.command: "{{ _haagent_ctl }} rollout {{ _haagent_drain_options }}"
   register: _haagent_rollout
   until: "'the rollout is running' not in _haagent_rollout.stderr"
   retries: "{{ _haagent_retries }}"
@@ -20,12 +20,30 @@
       changed_when: true
       no_log: true
 
+    - name: Restore the previous configuration files
+      ansible.builtin.copy:
+        content: "{{ hostvars[item]._haagent_info.agent_config }}\n"
+        dest: /etc/haagent/haagent.yml
+        group: postgres
+        mode: "0640"
+      delegate_to: "{{ item }}"
+      loop: "{{ _haagent_members }}"
+      when: hostvars[item]._haagent_info.agent_config != ''
+      no_log: true
+      diff: false
+
+    - name: Load the previous configuration files
+      ansible.builtin.systemd:
+        name: haagent
+        state: reloaded
+      delegate_to: "{{ item }}"
+      loop: "{{ _haagent_members }}"
+
     - name: Report the failed rollout
       ansible.builtin.fail:
         msg: >-
-          The rollout has failed, so this run's changes to the dynamic configuration are undone. Changes to
-          haagent_pg_hba and haagent_local_config stay in the members' files. Correct the inventory, and run the playbook
-          again before PostgreSQL restarts. {{ _haagent_rollout.stderr | replace(' Nothing was changed.', '') }}
+          The rollout has failed, so this run's changes to the agents' settings are undone. Correct the cause, and run
+          the playbook again. {{ _haagent_rollout.stderr | replace(' Nothing was changed.', '') }}
 
 # A pause or a running backup prevents a rollout, but most settings need only a reload.
 - name: Check that no rollout was needed

@@ -12,6 +12,7 @@ _haagent_ctl: haagentctl -c /etc/haagent/haagent.yml
 _haagent_psql: >-
   runuser -u postgres -- {{ _haagent_bin_dir }}/psql -XAt -h /run/postgresql -p {{ _haagent_ports.postgresql }}
 _haagent_etcdctl: /usr/local/sbin/haagent-etcdctl
+_haagent_drain_options: --drain-time {{ haagent_drain_time }} --force --reason Ansible
 _haagent_retries: "{{ haagent_timeout | int // 2 }}"
 
 # The hosts. tasks/inspect.yml sets _haagent_hosts, _haagent_members and _haagent_etcd_members.
@@ -87,10 +88,13 @@ _haagent_console_user: "{{ _haagent_secrets.console | first }}"
 _haagent_old_console_users: >-
   {{ _haagent_info.passwords | select('match', 'pgbouncer_admin') | reject('==', _haagent_console_user) | sort }}
 _haagent_generated_users: "{{ haagent_users | rejectattr('password', 'defined') | map(attribute='name') | list }}"
+_haagent_ca_paths:
+  certificate: "{{ haagent_ca_certificate and [_haagent_inventory_dir, haagent_ca_certificate | expanduser] | path_join }}"
+  key: "{{ haagent_ca_key and [_haagent_inventory_dir, haagent_ca_key | expanduser] | path_join }}"
 _haagent_ca:
   certificate: >-
-    {{ lookup('ansible.builtin.file', haagent_ca_certificate) if haagent_ca_certificate else _haagent_secrets.ca.certificate }}
-  key: "{{ lookup('ansible.builtin.file', haagent_ca_key) if haagent_ca_key else _haagent_secrets.ca.key }}"
+    {{ lookup('ansible.builtin.file', _haagent_ca_paths.certificate) if haagent_ca_certificate else _haagent_secrets.ca.certificate }}
+  key: "{{ lookup('ansible.builtin.file', _haagent_ca_paths.key) if haagent_ca_key else _haagent_secrets.ca.key }}"
 _haagent_certificates:
   # HAProxy can pass a client to any member, so each member's certificate has the names of all.
   - path: "{{ _haagent_member_pem }}"
@@ -116,8 +120,16 @@ _haagent_pool_count: "{{ (_haagent_members | length + 1) * _haagent_pooled_datab
 _haagent_reserved_connections: 20
 _haagent_running_limit: "{{ _haagent_limit.stdout | default(_haagent_max_connections, true) }}"
 
+# The members can share a backup directory only if postgres has the same user ID on all of them.
+_haagent_shares_backup_path: "{{ _haagent_is_member and 'path' in haagent_backup and 'host' not in haagent_backup }}"
+_haagent_uids: "{{ _haagent_members | map('extract', _haagent_hosts, 'uids') | list }}"
+_haagent_free_uids: "{{ range(500, 1000) | reject('in', _haagent_uids | map('dict2items') | flatten | map(attribute='value') | list) | list }}"
+_haagent_uid: "{{ (_haagent_uids | selectattr('postgres', 'defined') | map(attribute='postgres') | list + _haagent_free_uids) | first }}"
+_haagent_can_create_user: "{{ 'postgres' not in _haagent_host.uids and _haagent_uid | int not in _haagent_host.uids.values() }}"
+
 _haagent_backup_path: "{{ haagent_backup.path | default('/var/lib/haagent-backup/repository') }}"
-_haagent_client_ca: "{{ inventory_dir | default(lookup('ansible.builtin.env', 'PWD'), true) }}/{{ haagent_cluster }}-ca.crt"
+_haagent_inventory_dir: "{{ inventory_dir | default(lookup('ansible.builtin.env', 'PWD'), true) }}"
+_haagent_client_ca: "{{ _haagent_inventory_dir }}/{{ haagent_cluster }}-ca.crt"
 _haagent_specs: "{{ (lookup('ansible.builtin.file', role_path ~ '/meta/argument_specs.yml') | from_yaml).argument_specs }}"
 
 # The record of the host that is being removed. It is empty if the host is lost or belongs to another cluster.
