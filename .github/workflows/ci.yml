@@ -84,7 +84,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        verb: [test --all, test-deployments, e2e --dcs consul, soak incidents]
+        verb: [test --all, test-deployments, test-ansible, e2e --dcs consul, soak incidents]
     steps:
       - uses: actions/checkout@v6
         with:
