@@ -3,8 +3,13 @@ using System.Globalization;
 namespace HaAgent.Model.Cluster;
 
 /// <summary>
-/// The opaque version of a DCS key, for compare-and-set. Outside a DCS backend, a version is only compared and printed.
+/// The opaque version of a DCS key, which changes with each write of that key and of no other. Outside a DCS backend, a
+/// version is only compared and printed.
 /// </summary>
+/// <remarks>
+/// It need not be the token that the DCS compares. A conditional write must use a version from the same connection,
+/// because a connection that was opened later may report a newer one for the same write.
+/// </remarks>
 public readonly record struct DcsVersion
 {
     /// <summary>The version of a key that does not exist. It is older than every other version.</summary>

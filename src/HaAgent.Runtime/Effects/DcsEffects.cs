@@ -60,7 +60,11 @@ internal sealed class DcsEffects(
             view,
             DcsRequest.Acquiring,
             cancellationToken =>
-                dcs.AcquireAsync(Instant.Min(GetDeadline(view), view.At + MaxAcquireTime), cancellationToken),
+                dcs.AcquireAsync(
+                    view.Cluster?.Sync.Version,
+                    Instant.Min(GetDeadline(view), view.At + MaxAcquireTime),
+                    cancellationToken
+                ),
             result => ClearFailoverIfElectedAsync(view, result)
         );
 

@@ -36,6 +36,12 @@ internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool
     public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         ObserveLeaseRequestAsync(() => inner.AcquireAsync(deadline, cancellationToken));
 
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => ObserveLeaseRequestAsync(() => inner.AcquireAsync(syncVersion, deadline, cancellationToken));
+
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         ObserveLeaseRequestAsync(() => inner.ForceAcquireAsync(deadline, cancellationToken));
 
