@@ -4,6 +4,8 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Kubernetes;
+using HaAgent.Dcs.Kubernetes.Options;
 using HaAgent.Dcs.Settings;
 using HaAgent.Model.Settings;
 
@@ -18,18 +20,22 @@ public static class DcsFactory
         .. DcsSchema.Mount(ConsulSchema.Section, ConsulOptions.SectionName),
         .. DcsSchema.Mount(EtcdSchema.Section, "etcd3"),
         .. DcsSchema.Mount(EtcdSchema.Section, "etcd"),
+        KubernetesSchema.Section,
     ];
 
     /// <summary>
-    /// Returns the endpoints of a DCS section, and the setting that gives them. There are none with SRV discovery.
+    /// Returns the endpoints of a DCS section, and the setting that gives them. There are none with SRV discovery, or
+    /// on Kubernetes.
     /// </summary>
     /// <exception cref="ConfigurationException">The address is missing or malformed.</exception>
     public static (Setting Source, Uri[] Urls) ReadEndpoints(SettingValues section)
     {
-        var (source, urls) =
-            section.Path == ConsulOptions.SectionName
-                ? ConsulOptions.ReadEndpoints(section)
-                : EtcdOptions.ReadEndpoints(section);
+        var (source, urls) = section.Path switch
+        {
+            ConsulOptions.SectionName => ConsulOptions.ReadEndpoints(section),
+            KubernetesOptions.SectionName => (KubernetesSchema.Context, []),
+            _ => EtcdOptions.ReadEndpoints(section),
+        };
         return (source, source == EtcdSchema.Srv ? [] : urls);
     }
 
@@ -53,6 +59,7 @@ public static class DcsFactory
         {
             "etcd" or "etcd3" => new EtcdBackend(EtcdOptions.Read(section, scope, @namespace, memberName, sectionName)),
             ConsulOptions.SectionName => new ConsulBackend(ConsulOptions.Read(section, scope, @namespace, memberName)),
+            KubernetesOptions.SectionName => new KubernetesBackend(new(section, scope, memberName)),
             _ => throw new ConfigurationException(sectionName, null, "is not a DCS that this version supports."),
         };
 }

@@ -151,7 +151,14 @@ public static class PemFiles
         }
     }
 
-    private static X509Certificate2Collection Parse(SettingFile file, string pem)
+    /// <summary>Parses a certificate and its unencrypted key, which are embedded in a file of another format.</summary>
+    /// <exception cref="ConfigurationException">A text is invalid, or the key does not match.</exception>
+    public static CertificateWithKey ParseCertificateWithKey(SettingFile file, string certificate, string key) =>
+        new(AttachKey(certificate, key, file, password: default), [.. Parse(file, certificate).Skip(1)]);
+
+    /// <summary>Parses the certificates in a text. The file is only named in errors.</summary>
+    /// <exception cref="ConfigurationException">The text contains no valid certificate.</exception>
+    public static X509Certificate2Collection Parse(SettingFile file, string pem)
     {
         var certificates = new X509Certificate2Collection();
         try
@@ -168,7 +175,9 @@ public static class PemFiles
             : throw file.CreateError("contains no PEM certificate (-----BEGIN CERTIFICATE-----).");
     }
 
-    private static string ReadText(SettingFile file)
+    /// <summary>Returns the text that a file contains now, without watching the file.</summary>
+    /// <exception cref="ConfigurationException">The file is unreadable.</exception>
+    public static string ReadText(SettingFile file)
     {
         try
         {

@@ -9,6 +9,7 @@ namespace HaAgent.Configuration.Local;
 public static class DcsSections
 {
     public const string Consul = "consul";
+    public const string Kubernetes = "kubernetes";
 
     /// <summary>
     /// The section names of all DCS types that Patroni supports. HaAgent supports only those in
@@ -26,7 +27,7 @@ public static class DcsSections
     ];
 
     /// <summary>The supported sections. As in Patroni, the first one that is configured is used.</summary>
-    public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3"];
+    public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3", Kubernetes];
 
     /// <summary>Returns the first supported section that exists and is not empty.</summary>
     /// <exception cref="ConfigurationException">

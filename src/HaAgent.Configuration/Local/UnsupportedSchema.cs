@@ -11,7 +11,7 @@ namespace HaAgent.Configuration.Local;
 public static class UnsupportedSchema
 {
     private const string OtherDcs =
-        "this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul.";
+        "this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those.";
 
     public static readonly SettingSection[] Sections =
     [
@@ -21,7 +21,6 @@ public static class UnsupportedSchema
             "this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."
         ),
         Refuse("exhibitor", "hosts port", OtherDcs),
-        Refuse("kubernetes", "labels namespace context scope_label role_label pod_ip ports use_endpoints", OtherDcs),
         Refuse("raft", "self_addr bind_addr partner_addrs data_dir password", OtherDcs),
         Refuse("zookeeper", "hosts", OtherDcs),
     ];

@@ -31,6 +31,13 @@ internal sealed class DcsTls
         );
     }
 
+    /// <param name="authorities">Null selects the system's trust store.</param>
+    public DcsTls(X509Certificate2Collection? authorities, CertificateWithKey? client, bool verifiesServer = true) =>
+        _current = new Credentials(authorities, client, verifiesServer);
+
+    /// <summary>The name that the server's certificate must have; null for the host of the request.</summary>
+    public string? ServerName { get; init; }
+
     public X509Certificate2? ClientCertificate => _current.Client?.Certificate;
 
     /// <summary>
@@ -40,7 +47,7 @@ internal sealed class DcsTls
     public void Apply(DcsTls? reloaded) => _current = reloaded?._current ?? _current;
 
     /// <summary>Creates the options for one handshake.</summary>
-    [SuppressMessage("Security", "CA5359", Justification = "The operator has set consul.verify to false.")]
+    [SuppressMessage("Security", "CA5359", Justification = "The operator has turned the verification off.")]
     public SslClientAuthenticationOptions CreateOptions()
     {
         var (authorities, client, verifiesServer) = _current;

@@ -53,7 +53,7 @@ internal static class DcsHttpHandler
         try
         {
             var options = tls.CreateOptions();
-            options.TargetHost = context.DnsEndPoint.Host.Trim('[', ']');
+            options.TargetHost = tls.ServerName ?? context.DnsEndPoint.Host.Trim('[', ']');
             options.ApplicationProtocols =
                 context.InitialRequestMessage.Version == HttpVersion.Version20 ? [SslApplicationProtocol.Http2] : null;
             await stream.AuthenticateAsClientAsync(options, cancellationToken).ConfigureAwait(false);

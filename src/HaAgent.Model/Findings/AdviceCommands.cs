@@ -49,7 +49,12 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public static string ShowWatchdogDevice(string path) => $"ls -l {ShellArguments.Quote(path)}";
 
     public static string ShowDcsServers(string product) =>
-        product == "Consul" ? "consul members" : "etcdctl endpoint status --cluster -w table";
+        product switch
+        {
+            "Consul" => "consul members",
+            "Kubernetes" => "kubectl get --raw '/readyz?verbose'",
+            _ => "etcdctl endpoint status --cluster -w table",
+        };
 
     public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
 

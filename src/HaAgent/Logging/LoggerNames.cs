@@ -42,7 +42,11 @@ internal static class LoggerNames
             "patroni.__main__" => Heartbeat,
             "patroni.ha" => "HaAgent.Loop",
             "patroni.api" => "HaAgent.Rest",
-            "patroni.dcs" or "patroni.dcs.consul" or "patroni.dcs.etcd" or "patroni.dcs.etcd3" => "HaAgent.Dcs",
+            "patroni.dcs"
+            or "patroni.dcs.consul"
+            or "patroni.dcs.etcd"
+            or "patroni.dcs.etcd3"
+            or "patroni.dcs.kubernetes" => "HaAgent.Dcs",
             "patroni.postgresql" => "HaAgent.Postgres",
             "patroni.postmaster" or "patroni.postgresql.postmaster" => "HaAgent.Postgres.Postmaster",
             "urllib3" => "HaAgent.Peers",

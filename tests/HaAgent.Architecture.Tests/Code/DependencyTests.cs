@@ -20,7 +20,7 @@ public class DependencyTests
         ["HaAgent.Linux"] = [],
         ["HaAgent.Configuration"] = ["HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
         ["HaAgent.Net"] = ["HaAgent.Linux", "HaAgent.Model"],
-        ["HaAgent.Dcs"] = ["HaAgent.Model", "HaAgent.Net"],
+        ["HaAgent.Dcs"] = ["HaAgent.Configuration", "HaAgent.Model", "HaAgent.Net"],
         ["HaAgent.Guard"] = ["HaAgent.Linux"],
         ["HaAgent.GuardProgram"] = ["HaAgent.Guard"],
         ["HaAgent.Postgres"] = ["HaAgent.Guard", "HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],

@@ -241,7 +241,7 @@ public class EnvironmentOverlayTests
     [InlineData("ETCD3_PORT", "2380", """{"etcd3":{"port":2380}}""")]
     [InlineData("CONSUL_SCHEME", "https", """{"consul":{"scheme":"https"}}""")]
     [InlineData("CITUS_GROUP", "1", """{"citus":{"group":"1"}}""")]
-    [InlineData("KUBERNETES_LABELS", "{a: b}", """{"kubernetes":{"labels":"{a: b}"}}""")]
+    [InlineData("KUBERNETES_LABELS", "{a: b}", """{"kubernetes":{"labels":{"a":"b"}}}""")]
     [
         InlineData("CITUS_HOST", "h", "{}"),
         InlineData("CONSUL_USERNAME", "u", "{}"),

@@ -173,8 +173,8 @@ public sealed class ConfigurationValidatorTests : IDisposable
         "restapi.listen = '#FIXME': is a placeholder from a generated file. Replace it with the real value."
     )]
     [InlineData(
-        "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
+        "raft: {data_dir: a}",
+        "raft: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
     )]
     public async Task ReportsOneLinePerProblem(string invalidYaml, string line) =>
         Assert.Equal([line], await ValidateAsync(invalidYaml));
@@ -204,7 +204,12 @@ public sealed class ConfigurationValidatorTests : IDisposable
     public async Task ListsAllAlternatives_WhenNoneIsSet()
     {
         Assert.Equal(
-            ["consul  is not defined.", "etcd  is not defined.", "etcd3  is not defined."],
+            [
+                "consul  is not defined.",
+                "etcd  is not defined.",
+                "etcd3  is not defined.",
+                "kubernetes  is not defined.",
+            ],
             await ValidateAsync("etcd3: null")
         );
         Assert.Equal(

@@ -129,7 +129,7 @@ public sealed class StartupCheckTests : IDisposable
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
+        "raft: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
     )]
     public async Task FailsWithClearMessage(string invalidYaml, string message)
     {

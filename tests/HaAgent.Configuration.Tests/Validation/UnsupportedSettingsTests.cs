@@ -14,19 +14,15 @@ public class UnsupportedSettingsTests
     )]
     [InlineData(
         "zookeeper: {hosts: [a]}",
-        "zookeeper: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
+        "zookeeper: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
     )]
     [InlineData(
         "exhibitor: {hosts: [a]}",
-        "exhibitor: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
-    )]
-    [InlineData(
-        "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
+        "exhibitor: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version supports only etcd and Consul as the DCS. Replace the section with etcd3 or consul."
+        "raft: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",

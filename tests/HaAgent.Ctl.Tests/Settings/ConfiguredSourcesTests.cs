@@ -7,7 +7,7 @@ namespace HaAgent.Ctl.Tests.Settings;
 public sealed class ConfiguredSourcesTests : IDisposable
 {
     private const string NoDcsError =
-        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3\n"
+        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3, kubernetes\n"
         + "The configuration has no DCS section: add an etcd3 section with hosts or a consul section with host, or use --dcs-url etcd3://HOST:2379 or consul://HOST:8500.\n";
 
     private readonly CtlTestDirectory _directory = new();
@@ -53,10 +53,7 @@ public sealed class ConfiguredSourcesTests : IDisposable
 
     [Theory]
     [InlineData("consul: {}", "The consul section is empty:")]
-    [InlineData(
-        "zookeeper: {hosts: ['127.0.0.1:2181']}\nkubernetes: {labels: {a: b}}",
-        "uses kubernetes and zookeeper,"
-    )]
+    [InlineData("zookeeper: {hosts: ['127.0.0.1:2181']}\nraft: {data_dir: a}", "uses raft and zookeeper,")]
     [InlineData("etcd3: {}", "The etcd3 section is empty:")]
     public async Task SuggestsFix_WhenDcsIsUnsupported(string section, string expected)
     {

@@ -21,7 +21,9 @@ internal static class DcsValidator
             ReportMissing(validation, new(root), DcsSections.Supported);
         }
 
-        foreach (var name in DcsSections.Supported.Where(name => root[name] is JsonObject))
+        foreach (
+            var name in DcsSections.Supported.Where(name => name != DcsSections.Kubernetes && root[name] is JsonObject)
+        )
         {
             var section = SettingValues.At(root, name);
             await (

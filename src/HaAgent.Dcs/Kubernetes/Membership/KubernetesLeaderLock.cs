@@ -1,0 +1,189 @@
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Kubernetes.Client;
+using HaAgent.Dcs.Kubernetes.State;
+using HaAgent.Dcs.Kubernetes.Storage;
+using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Dcs.Kubernetes.Membership;
+
+/// <summary>Implements <see cref="IDcsLock"/> on the leader record. Calls must not overlap.</summary>
+/// <remarks>See docs/adr/0072-kubernetes-backend.md.</remarks>
+internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnership ownership)
+{
+    /// <summary>
+    /// On the <c>sync</c> object, the version of the leader object that a candidate means to replace.
+    /// </summary>
+    private const string FenceAnnotation = "haagent/fence";
+
+    private string Self => store.Options.Self.Value;
+
+    /// <param name="syncVersion">The version of <c>/sync</c> that the election has used; null accepts any.</param>
+    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, DcsCall call) =>
+        WriteUnlessAsync(
+            basis => basis.Lock.Holder is null ? CheckLoss(basis) ?? CheckSync(basis, syncVersion) : CheckHolder(basis),
+            call
+        );
+
+    public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
+
+    public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
+        WriteUnlessAsync(basis => mayCreate && basis.Lock.Holder is null ? null : CheckHolder(basis), call);
+
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, DcsCall call) =>
+        WriteUnlessAsync(basis => basis.GetVersion(DcsRecord.Leader) == expected ? null : CheckHolder(basis), call);
+
+    public Task<WriteOutcome> ReleaseAsync(DcsCall call)
+    {
+        var (layout, id) = (RecordLayout.Of(DcsRecord.Leader), store.CreateId());
+        return store.TransactAsync(
+            async basis =>
+            {
+                if (CheckHolder(basis) is not null)
+                {
+                    return basis.Lock[layout.WriteIdName] == id ? WriteOutcome.Written : WriteOutcome.Conflict;
+                }
+
+                await store.WriteAsync(basis, StateObject.Leader, layout.Write(value: null, id), call, subsets: []);
+                return WriteOutcome.Written;
+            },
+            call
+        );
+    }
+
+    private LeaseResult? CheckLoss(ObjectSnapshot basis) =>
+        basis.IsInitialized && store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl
+            ? LeaseResult.NotHeld("the leader record was deleted less than ttl ago, so its holder may still rely on it")
+            : null;
+
+    private static LeaseResult? CheckSync(ObjectSnapshot basis, DcsVersion? expected) =>
+        expected is null || expected == basis.GetVersion(DcsRecord.Sync)
+            ? null
+            : LeaseResult.NotHeld("the synchronous standbys have changed since the election") with
+            {
+                IsFree = true,
+            };
+
+    /// <summary>Returns null if this process, or an earlier agent process of this member, holds the lock.</summary>
+    private LeaseResult? CheckHolder(ObjectSnapshot basis) =>
+        basis.Lock.Holder switch
+        {
+            null => LeaseResult.NotHeld("the leader lock has expired or was released") with { IsFree = true },
+            var holder when holder != Self => LeaseResult.NotHeld(
+                $"{PrintableText.Excerpt(holder)} holds the leader lock"
+            ),
+            _ when ownership.MayBelongToOtherAgent(basis.Lock.Lease, basis.Objects.Epoch) =>
+                ownership.DescribeOtherAgent($"lease {basis.Lock.Lease}"),
+            _ => null,
+        };
+
+    private LeaseResult? CheckMembership(ObjectSnapshot basis)
+    {
+        if (ownership.IsNameUnverified)
+        {
+            return LeaseResult.Unknown("another agent may have this member's name");
+        }
+
+        // A leader whose Pod has only lost a label keeps the lock.
+        if (basis.Lock.IsHeldWith(store.Lease) && !basis.IsOwnPodReplaced)
+        {
+            return null;
+        }
+
+        var problem = KubernetesJoinCheck.CheckOwnPod(basis)
+            ?? (basis.Lock.WasEverHeld ? null : KubernetesJoinCheck.CheckResource(basis));
+        return problem is null ? null : LeaseResult.NotHeld(problem);
+    }
+
+    private Task<LeaseResult> WriteUnlessAsync(Func<ObjectSnapshot, LeaseResult?> findRefusal, DcsCall call) =>
+        store.TransactAsync(
+            async basis => findRefusal(basis) ?? CheckMembership(basis) ?? await WriteAsync(basis, call),
+            result => result.Outcome == LeaseOutcome.Held,
+            error => LeaseResult.Unknown(error.Message),
+            call
+        );
+
+    private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, DcsCall call)
+    {
+        var stamp = store.CreateStamp();
+        if (!basis.Lock.IsHeldWith(stamp.Lease))
+        {
+            await FenceSyncAsync(basis, call);
+        }
+
+        ownership.AddOwnLease(stamp.Lease);
+        var sentAt = store.Connection.Now;
+        await store.WriteAsync(
+            basis,
+            StateObject.Leader,
+            CreateRecord(basis, stamp),
+            call,
+            CreateSubsets(basis.OwnPod)
+        );
+        ownership.RecordHeld(basis.Objects.Epoch);
+        return new(LeaseOutcome.Held, sentAt, stamp.Ttl, $"lease {stamp.Lease}") { LeaseId = stamp.Lease };
+    }
+
+    /// <summary>
+    /// Changes the version of the <c>sync</c> object, so that a delayed write of a former leader fails.
+    /// </summary>
+    private async Task FenceSyncAsync(ObjectSnapshot basis, DcsCall call)
+    {
+        // One fence serves all candidates, and also this one's next attempt if the API server is slow.
+        var (leader, sync) = (basis[StateObject.Leader], basis[StateObject.Sync]);
+        var fence = leader.Exists ? $"{leader.Version}" : store.CreateId();
+        if (sync[FenceAnnotation] != fence)
+        {
+            var annotations = sync.Exists
+                ? []
+                : RecordLayout.Of(DcsRecord.Sync).Write(basis.FindKey(DcsRecord.Sync)?.Value, fence);
+            annotations[FenceAnnotation] = fence;
+            await store.WriteAsync(basis, StateObject.Sync, annotations, call);
+        }
+    }
+
+    private Dictionary<string, string?> CreateRecord(ObjectSnapshot basis, LeaseStamp stamp)
+    {
+        // Patroni recognizes a renewal only by a change of the time.
+        var (old, time) = (basis.Lock, store.Connection.Clock.GetUtcNow());
+        var now = IsoTime.Format(IsoTime.Format(time) == old[ObservedLock.RenewTime] ? time.AddMicroseconds(1) : time);
+        var expired = basis.Members.Where(member => member.IsExpired).Select(member => member.Digest).ToList();
+        return new()
+        {
+            [ObservedLock.Leader] = Self,
+            [ObservedLock.Ttl] = LeaseStamp.FormatTtl(stamp.Ttl),
+            [ObservedLock.RenewTime] = now,
+            [ObservedLock.AcquireTime] = old.Name == Self ? old[ObservedLock.AcquireTime] ?? now : now,
+            [ObservedLock.Transitions] = $"{Math.Max(0, old.TransitionCount + (old.Name == Self ? 0 : 1))}",
+            [ObservedLock.ExpiredMembers] = expired.Count > 0 ? string.Join(' ', expired) : null,
+            [LeaseStamp.Annotation] = stamp.Format(now, store.CreateId()),
+        };
+    }
+
+    /// <summary>Returns the target of the leader's Service; null keeps the present one.</summary>
+    private JsonArray? CreateSubsets(ApiObject pod)
+    {
+        if ((store.Options.PodIp ?? pod.Status?.PodIP) is not { } ip)
+        {
+            return pod.Exists ? [] : null;
+        }
+
+        var address = new JsonObject
+        {
+            ["ip"] = ip,
+            ["hostname"] = pod.Spec?.Hostname,
+            ["nodeName"] = pod.Spec?.NodeName,
+            ["targetRef"] = new JsonObject
+            {
+                ["kind"] = "Pod",
+                ["namespace"] = store.Options.Namespace,
+                ["name"] = pod.Name,
+                ["uid"] = pod.Metadata.Uid,
+            },
+        };
+        var ports = new JsonArray([.. store.Options.Ports.Select(port => port.DeepClone())]);
+        return new(new JsonObject { ["addresses"] = new JsonArray(address), ["ports"] = ports });
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Dcs.Kubernetes.State;
+
+/// <summary>The four objects that hold a cluster's state.</summary>
+internal enum StateObject
+{
+    Leader,
+    Config,
+    Sync,
+    Failover,
+}
+
+/// <summary>Converts between a record and its annotations. See docs/configure/kubernetes.md.</summary>
+/// <param name="Fields">
+/// The fields of the record that have an annotation each; none if one annotation holds the whole record.
+/// </param>
+internal sealed record RecordLayout(DcsRecord Record, StateObject Home, params string[] Fields)
+{
+    /// <summary>A quarter of the limit for all annotations of an object.</summary>
+    private const int MaxHistoryLength = 64 << 10;
+
+    public static readonly ImmutableArray<RecordLayout> All = [.. Enum.GetValues<DcsRecord>().Select(Of)];
+
+    public string KeyName { get; } = DcsKeys.GetName(Record);
+
+    /// <summary>
+    /// The annotation that identifies the last write. It distinguishes writes of the same value, and shows whether a
+    /// write without a response has taken effect.
+    /// </summary>
+    public string WriteIdName => field ??= $"haagent/write.{KeyName.Split('/')[^1]}";
+
+    /// <summary>The annotation with the whole record, which may have more fields than Patroni knows.</summary>
+    private string WholeName => Fields.Length == 0 ? KeyName : $"haagent/{KeyName}";
+
+    public static RecordLayout Of(DcsRecord record) =>
+        record switch
+        {
+            DcsRecord.Status => new(record, StateObject.Leader, "optime", "slots", "retain_slots"),
+            DcsRecord.Sync => new(record, StateObject.Sync, "leader", "quorum", "sync_standby"),
+            DcsRecord.Failover => new(record, StateObject.Failover, "leader", "member", "scheduled_at"),
+            DcsRecord.Leader or DcsRecord.Failsafe or DcsRecord.VoluntaryFailover => new(record, StateObject.Leader),
+            _ => new(record, StateObject.Config),
+        };
+
+    /// <summary>Returns the record, or null if it is absent.</summary>
+    public string? Read(IReadOnlyDictionary<string, string> annotations)
+    {
+        // Patroni changes only the fields, so they take precedence.
+        var whole = annotations.GetValueOrDefault(WholeName);
+        if (Fields.Length == 0 || Split(whole).All(part => part.Value == annotations.GetValueOrDefault(part.Key)))
+        {
+            return whole;
+        }
+
+        var present = Fields.Where(name => annotations.GetValueOrDefault(name, "") != "");
+        return JsonText.Compact(present.ToJsonObject(name => name, name => ParseField(name, annotations[name])));
+    }
+
+    /// <summary>Returns the annotations for a record. Null values remove the record, or an annotation.</summary>
+    public Dictionary<string, string?> Write(string? value, string writeId) =>
+        new(Split(value))
+        {
+            [WholeName] = Record == DcsRecord.History ? DropOldestLines(value) : value,
+            [WriteIdName] = writeId,
+        };
+
+    private static JsonNode? ParseField(string name, string text) =>
+        name is "optime" or "quorum" or "slots" or "retain_slots"
+            ? JsonInput.ToNode(JsonInput.Parse(text)) ?? text
+            : text;
+
+    private static string? DropOldestLines(string? history)
+    {
+        if (history is not { Length: > MaxHistoryLength })
+        {
+            return history;
+        }
+
+        var length = 1;
+        var lines = JsonInput.Parse(history).EnumerateArray().Select(line => line.GetRawText());
+        var newest = lines.Reverse().TakeWhile(line => (length += line.Length + 1) <= MaxHistoryLength);
+        return $"[{string.Join(',', newest.Reverse())}]";
+    }
+
+    private Dictionary<string, string?> Split(string? value)
+    {
+        var record = JsonInput.Parse(value);
+        return Fields.ToDictionary(
+            name => name,
+            name =>
+                record.GetField(name) is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } part
+                    ? part.ToString()
+                    : null
+        );
+    }
+}
