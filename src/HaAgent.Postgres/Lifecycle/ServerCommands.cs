@@ -20,6 +20,14 @@ internal sealed class ServerCommands(ServerContext context)
     private static readonly TimeSpan CheckpointStallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogicalSlotTimeout = TimeSpan.FromMinutes(1);
 
+    public Task<StepResult> DisconnectStandbyClientsAsync() =>
+        StepRunner.RunAsync(context, "disconnecting the clients that may expect the primary", async () =>
+        {
+            await using var session = await context.ConnectAsync(CommandTimeout, CancellationToken.None);
+            await session.ExecuteAsync(PostgresQueries.TerminateStandbyClients);
+            return null;
+        });
+
     /// <summary>
     /// Runs a checkpoint on a separate connection. The connection has no statement timeout, because the duration of a
     /// checkpoint depends on the number of dirty pages. The step fails early if the checkpointer hangs.

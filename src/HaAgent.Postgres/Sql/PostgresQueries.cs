@@ -66,6 +66,12 @@ internal static class PostgresQueries
     public const string TerminateReplayBlockers =
         $"SELECT {SessionName}, pg_terminate_backend(a.pid) {FromReplayBlockers}";
 
+    public const string TerminateStandbyClients = $"""
+        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+        WHERE pg_is_in_recovery() AND backend_type = 'client backend' AND client_addr IS NOT NULL
+          AND application_name NOT IN ({OwnApplicationNames})
+        """;
+
     /// <summary>Returns the server's complete status in one row, which <see cref="ProbeRow"/> parses.</summary>
     /// <remarks>
     /// <c>in_recovery</c> is evaluated once, and guards the functions that work only on a primary or only on a standby.

@@ -15,6 +15,7 @@ internal static class AgentFeatures
         new Operations.OperationFeature(),
         new Web.WebFeature(),
         new Routing.Clients.ClientAddressFeature(),
+        new Routing.Kubernetes.KubernetesServiceFeature(),
         new Routing.HaProxy.HaProxyFeature(),
         new Routing.PgBouncer.PgBouncerFeature(),
         new Routing.FloatingIp.FloatingIpFeature(),
