@@ -121,6 +121,18 @@ need_ansible_tools() {
   need iproute2 ip
 }
 
+need_kubernetes_tools() {
+  need buildah buildah
+  need containerd containerd
+  need containernetworking-plugins /usr/lib/cni/bridge
+  need debootstrap debootstrap
+  need gcc gcc
+  need iproute2 ip
+  need jq jq
+  need nftables nft
+  need runc runc
+}
+
 need_deployment_tools() {
   need_systemd_host
   need_container_tools
@@ -162,6 +174,7 @@ find_missing_packages() {
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
     'test-ansible '*) need_linker && need_cluster && need_ansible_tools ;;
+    'test-kubernetes '*) need_linker && need_cluster && need_kubernetes_tools ;;
     'demo '*) need_demo "$@" ;;
     'screenshot '*) need_demo && need_browser ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;

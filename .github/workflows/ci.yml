@@ -84,7 +84,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        verb: [test --all, test-deployments, test-ansible, e2e --dcs consul, soak incidents]
+        verb:
+          - test --all
+          - test-deployments
+          - test-ansible
+          - test-kubernetes --only ApiServer # The other tests need cgroup v1, which these runners lack.
+          - e2e --dcs consul
+          - soak incidents
     steps:
       - uses: actions/checkout@v6
         with:

@@ -65,6 +65,11 @@ internal static class BuildCommandLine
                 suites.AnsibleAsync
             ),
             CreateFilteredVerb(
+                "test-kubernetes",
+                "Test the Kubernetes backend and the Helm chart. Needs root and micromamba.",
+                suites.KubernetesAsync
+            ),
+            CreateFilteredVerb(
                 "test-packages",
                 "Test the files in artifacts/packages. Needs root.",
                 suites.PackagesAsync

@@ -11,7 +11,7 @@ namespace HaAgent.Dcs.Tests;
 /// </summary>
 public abstract class BackendContractTests : DcsContractTests
 {
-    private readonly string _scope = Guid.NewGuid().ToString("N");
+    protected string Scope { get; } = Guid.NewGuid().ToString("N");
 
     [Fact]
     public Task OperatorReadsAndWritesKeysOfAgents() =>
@@ -19,7 +19,7 @@ public abstract class BackendContractTests : DcsContractTests
         {
             var a = StartAgent("a");
             var held = await a.AcquireAsync(Deadline, Cancellation);
-            await using var client = OpenForOperator(_scope);
+            await using var client = OpenForOperator(Scope);
             Assert.Equal(held.LeaseId, (await ReadFreshAsync(client)).Leader?.LeaseId);
             Assert.Equal(WriteOutcome.Written, await WriteConfigAsync(client, """{"ttl":40}"""));
             Assert.Equal(WriteOutcome.Conflict, await WriteConfigAsync(client, """{"ttl":50}"""));
@@ -30,8 +30,8 @@ public abstract class BackendContractTests : DcsContractTests
     public Task OperatorDeletesOnlyTheNamedCluster() =>
         TestAsync(async () =>
         {
-            await using var client = OpenForOperator(_scope);
-            await using var neighbor = OpenForOperator(_scope + "2");
+            await using var client = OpenForOperator(Scope);
+            await using var neighbor = OpenForOperator(Scope + "2");
             await WriteConfigAsync(client, "{}");
             await WriteConfigAsync(neighbor, "{}");
             await StartAgent("a").AcquireAsync(Deadline, Cancellation);
@@ -47,15 +47,16 @@ public abstract class BackendContractTests : DcsContractTests
             var member = StartAgent("leader");
             await member.AcquireAsync(Deadline, Cancellation);
             await member.WriteMemberAsync("{}", Deadline, Cancellation);
-            await using var neighbor = OpenForOperator(_scope + "2/0");
+            var otherScope = Scope + (IsKeyValueStore ? "2/0" : "2-0");
+            await using var neighbor = OpenForOperator(otherScope);
             await WriteConfigAsync(neighbor, "{}");
 
-            var listing = await CreateBackend(_scope, "a").ListClustersAsync(Clock, Deadline, Cancellation);
+            var listing = await CreateBackend(Scope, "a").ListClustersAsync(Clock, Deadline, Cancellation);
 
             Assert.Equal(
-                [(_scope, "leader", true), (_scope + "2/0", "", false)],
+                [(Scope, "leader", true), (otherScope, "", false)],
                 listing
-                    .Clusters.Where(cluster => cluster.Name.StartsWith(_scope, StringComparison.Ordinal))
+                    .Clusters.Where(cluster => cluster.Name.StartsWith(Scope, StringComparison.Ordinal))
                     .Select(cluster => (cluster.Name, string.Join(',', cluster.Members), cluster.HasLeader))
             );
         });
@@ -63,7 +64,7 @@ public abstract class BackendContractTests : DcsContractTests
     [Fact]
     public Task PassesServerCheck() =>
         TestAsync(async () =>
-            Assert.Empty((await CreateBackend(_scope, "a").CheckServersAsync(Clock, Cancellation)).Errors)
+            Assert.Empty((await CreateBackend(Scope, "a").CheckServersAsync(Clock, Cancellation)).Errors)
         );
 
     [Fact]
@@ -72,7 +73,7 @@ public abstract class BackendContractTests : DcsContractTests
         {
             var a = StartAgent("a");
             var held = await a.AcquireAsync(Deadline, Cancellation);
-            await a.ReloadAsync(CreateBackend(_scope, "a"), Cancellation);
+            await a.ReloadAsync(CreateBackend(Scope, "a"), Cancellation);
             Assert.Equal(held.LeaseId, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).LeaseId);
         });
 
@@ -80,7 +81,7 @@ public abstract class BackendContractTests : DcsContractTests
     protected abstract IDcsBackend CreateBackend(string scope, string memberName);
 
     protected sealed override IAgentDcs Start(string name) =>
-        CreateBackend(_scope, name).Start(HaSettings.Default.Timing, Clock, new Random(), NullLogger.Instance);
+        CreateBackend(Scope, name).Start(HaSettings.Default.Timing, Clock, new Random(), NullLogger.Instance);
 
     private IOperatorDcs OpenForOperator(string scope) => CreateBackend(scope, memberName: "").OpenForOperator(Clock);
 

@@ -12,9 +12,9 @@ namespace HaAgent.Dcs.Tests;
 /// </summary>
 public abstract class DcsContractTests
 {
-    private const string MemberJson = """{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running"}""";
+    protected const string MemberJson = """{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running"}""";
 
-    private static readonly TimeSpan ShortTtl = TimeSpan.FromSeconds(5);
+    protected static readonly TimeSpan ShortTtl = TimeSpan.FromSeconds(5);
 
     private readonly List<IDcs> _agents = [];
 
@@ -22,6 +22,9 @@ public abstract class DcsContractTests
 
     /// <summary>The clock that the DCS and the agents use.</summary>
     protected virtual TimeProvider Clock => TimeProvider.System;
+
+    /// <summary>Whether the DCS has leases and arbitrary names. Kubernetes has neither.</summary>
+    protected virtual bool IsKeyValueStore => true;
 
     protected Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
 
@@ -259,11 +262,11 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
             await a.AcquireAsync(Deadline, Cancellation);
-            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(b, "b", DcsVersion.Absent));
-            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
-            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(b, "b"));
+            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a"));
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", expected: DcsVersion.Absent));
             await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
             Assert.Equal(
                 WriteOutcome.Written,
@@ -289,8 +292,8 @@ public abstract class DcsContractTests
             var (a, b) = (StartAgent("a"), StartAgent("b"));
             await a.AcquireAsync(Deadline, Cancellation);
             await b.ForceAcquireAsync(Deadline, Cancellation);
-            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
-            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(b, "b", DcsVersion.Absent));
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
+            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(b, "b"));
             Assert.Equal(new NodeName("b"), (await ReadFreshAsync(a)).Sync.Leader);
         });
 
@@ -408,7 +411,9 @@ public abstract class DcsContractTests
             );
             Assert.Empty(expired.Members);
 
-            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+            // On Kubernetes, each process measures the expiry itself.
+            await WaitForStateAsync(a, state => state.IsUnlocked);
+            Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
             var lost = await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
             Assert.Equal((LeaseOutcome.NotHeld, true), (lost.Outcome, lost.IsFree));
             Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(Deadline, Cancellation)).Outcome);
@@ -421,6 +426,7 @@ public abstract class DcsContractTests
     public Task DetectsThatAnotherProcessRenewsItsLease() =>
         TestAsync(async () =>
         {
+            Assert.SkipUnless(IsKeyValueStore, "The record of a ready Pod is not renewed.");
             var (a, sameName) = (StartWithShortLease("a"), StartAgent("a"));
             await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
             var lease = Assert.Single((await ReadFreshAsync(a)).Members).LeaseId;
@@ -445,8 +451,8 @@ public abstract class DcsContractTests
             var after = (await ReadFreshAsync(a)).Leader!;
             Assert.Equal(a.LeaseTerms.GetGuarantee(ttl), renewed.GuaranteedFor);
             Assert.Equal((renewed.LeaseId, before.FirstVersion), (after.LeaseId, after.FirstVersion));
-            Assert.NotEqual(before.LeaseId, after.LeaseId);
-            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a", DcsVersion.Absent));
+            Assert.Equal(IsKeyValueStore, before.LeaseId != after.LeaseId);
+            Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a"));
         });
 
     [Fact]
@@ -514,15 +520,15 @@ public abstract class DcsContractTests
     public Task PreservesNamesAndValuesThatNeedEscaping() =>
         TestAsync(async () =>
         {
-            const string Name = "nöde+1%41?x#y";
+            var name = IsKeyValueStore ? "nöde+1%41?x#y" : "a";
             const string Config = """{"note":"größer \" & + %20"}""";
-            var a = StartAgent(Name);
+            var a = StartAgent(name);
             await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
             await a.AcquireAsync(Deadline, Cancellation);
             await WriteAsync(a, DcsRecord.Config, Config);
             var state = await ReadFreshAsync(a);
             Assert.Equal(
-                (Name, Name, Config),
+                (name, name, Config),
                 (state.LeaderName.Value, Assert.Single(state.Members).Name.Value, state.Config?.Json)
             );
         });
@@ -564,8 +570,14 @@ public abstract class DcsContractTests
             }
         });
 
-    private Task<WriteOutcome> WriteAsync(IDcs dcs, DcsRecord record, string value, DcsVersion? expected = null) =>
+    protected Task<WriteOutcome> WriteAsync(IDcs dcs, DcsRecord record, string value, DcsVersion? expected = null) =>
         dcs.WriteAsync(record, value, expected, Deadline, Cancellation);
+
+    protected async Task<WriteOutcome> WriteWhileLeadingAsync(IDcs dcs, string leader)
+    {
+        var cached = Assert.IsType<DcsReading.Available>(await dcs.ReadAsync(Deadline, Cancellation));
+        return await WriteWhileLeadingAsync(dcs, leader, cached.Cluster.Sync.Version);
+    }
 
     private Task<WriteOutcome> WriteWhileLeadingAsync(IDcs dcs, string leader, DcsVersion expected) =>
         dcs.WriteIfLeaderAsync(
@@ -579,14 +591,14 @@ public abstract class DcsContractTests
     protected async Task<ClusterState> ReadFreshAsync(IDcsRecords dcs) =>
         Assert.IsType<DcsReading.Available>(await dcs.ReadFreshAsync(Deadline, Cancellation)).Cluster;
 
-    private IAgentDcs StartWithShortLease(string name)
+    protected IAgentDcs StartWithShortLease(string name)
     {
         var agent = StartAgent(name);
         agent.Configure(ShortTtl, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
         return agent;
     }
 
-    private async Task<ClusterState> WaitForStateAsync(IDcs dcs, Func<ClusterState, bool> isExpected)
+    protected async Task<ClusterState> WaitForStateAsync(IDcs dcs, Func<ClusterState, bool> isExpected)
     {
         ClusterState? state = null;
         await WaitUntilAsync(() =>
@@ -598,7 +610,7 @@ public abstract class DcsContractTests
     }
 
     /// <summary>Polls on <see cref="Clock"/>, so that it also works in simulated time.</summary>
-    private async Task WaitUntilAsync(Func<Task<bool>> condition)
+    protected async Task WaitUntilAsync(Func<Task<bool>> condition)
     {
         var deadline = Instant.Now(Clock) + TimeSpan.FromSeconds(60);
         while (!await condition())

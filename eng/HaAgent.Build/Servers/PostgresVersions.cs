@@ -12,7 +12,7 @@ internal static class PostgresVersions
     /// <summary>
     /// The download directory. It is outside the repository, because the postgres user must be able to read it.
     /// </summary>
-    private static readonly string Downloads = $"/var/tmp/haagent-postgresql-{Environment.UserName}";
+    public static readonly string Downloads = $"/var/tmp/haagent-postgresql-{Environment.UserName}";
 
     public static IReadOnlyList<int> Supported { get; } = [13, 14, 15, 16, 17, 18, 19];
 
@@ -32,7 +32,7 @@ internal static class PostgresVersions
         await DownloadOnceAsync(prefix, () =>
             isFromDebian
                 ? UnpackAsync(name, prefix, $"{installed}/*", cancellation)
-                : DownloadAsync(major, prefix, cancellation)
+                : CondaForge.InstallAsync(prefix, [$"postgresql={major}"], cancellation)
         );
         return new ServerInstallation(name, Path.Join(prefix, isFromDebian ? installed : "bin"));
     }
@@ -56,7 +56,7 @@ internal static class PostgresVersions
         };
     }
 
-    private static async Task DownloadOnceAsync(string prefix, Func<Task> download)
+    public static async Task DownloadOnceAsync(string prefix, Func<Task> download)
     {
         var completed = Path.Join(prefix, ".completed");
         if (!File.Exists(completed))
@@ -104,36 +104,5 @@ internal static class PostgresVersions
             await archive.RunAsync("patchelf", ["--set-interpreter", linker, program]);
             await archive.RunAsync("patchelf", ["--force-rpath", "--set-rpath", libraries, program]);
         }
-    }
-
-    private static async Task DownloadAsync(int major, string prefix, CancellationToken cancellation)
-    {
-        var path = Environment.GetEnvironmentVariable("PATH") ?? "";
-        if (!path.Split(':').Any(directory => File.Exists(Path.Join(directory, "micromamba"))))
-        {
-            throw new BuildException(
-                $"PostgreSQL {major} is not installed. Install postgresql-{major}, or micromamba to download it."
-            );
-        }
-
-        string[] arguments =
-        [
-            "create",
-            "--yes",
-            "--quiet",
-            "--override-channels",
-            "--channel",
-            "conda-forge",
-            "--root-prefix",
-            Path.Join(Downloads, "packages"),
-            "--prefix",
-            prefix,
-            $"postgresql={major}",
-        ];
-        await using var scope = new ProcessScope();
-        await scope.RunQuietlyAsync(
-            new Invocation("micromamba", arguments) { Timeout = TimeSpan.FromMinutes(10) },
-            cancellation
-        );
     }
 }

@@ -11,6 +11,8 @@ internal static class Suites
     /// <summary>The variable that selects the DCS of the end-to-end tests.</summary>
     public const string DcsVariable = "HAAGENT_TEST_DCS";
 
+    private const string ApiServerClasses = "*ApiServerTests";
+
     /// <summary>The end-to-end test classes that boot whole hosts, under systemd-nspawn or Podman.</summary>
     private static readonly string[] DeploymentClasses = ["*ExampleTests", "*.ComposeTests", "*.SystemdPackageTests"];
 
@@ -28,7 +30,8 @@ internal static class Suites
         new("HaAgent.Tests"),
     ];
 
-    public static TestSuite Dcs { get; } = new("HaAgent.Dcs.Tests") { InMemory = true };
+    public static TestSuite Dcs { get; } =
+        new TestSuite("HaAgent.Dcs.Tests") { InMemory = true }.WithArguments("-class-", ApiServerClasses);
 
     public static TestSuite Postgres { get; } = new("HaAgent.Postgres.Tests") { InMemory = true };
 
@@ -67,6 +70,19 @@ internal static class Suites
     public static TestSuite Ansible { get; } =
         WithPackages(NativeEndToEnd)
             .WithArguments("-namespace", $"{EndToEnd.Project}.Ansible", "-explicit", "on", "-parallel", "none");
+
+    /// <summary>The backend on a real API server, and the Helm chart on a cluster with three nodes.</summary>
+    public static IReadOnlyList<TestSuite> Kubernetes { get; } =
+    [
+        new TestSuite(Dcs.Project) { InMemory = true }.WithArguments("-class", ApiServerClasses),
+        NativeEndToEnd.WithArguments(
+            "-namespace",
+            $"{EndToEnd.Project}.Kubernetes",
+            "-explicit",
+            "on",
+            "-showLiveOutput"
+        ),
+    ];
 
     /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
     public static TestSuite EtcdCompatibility { get; } =

@@ -54,6 +54,16 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([Suites.Ansible], selection);
     }
 
+    public async Task<int> KubernetesAsync(TestSelection selection)
+    {
+        var path = $"{await CondaForge.GetKubernetesAsync(cancellation)}:{Environment.GetEnvironmentVariable("PATH")}";
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        return await BuildAndRunAsync(
+            [.. Suites.Kubernetes.Select(suite => suite.WithVariable("PATH", path))],
+            selection
+        );
+    }
+
     public async Task<int> SoakAsync(TestSuite suite)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);

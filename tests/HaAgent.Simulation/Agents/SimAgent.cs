@@ -9,6 +9,7 @@ using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Kubernetes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
@@ -23,6 +24,7 @@ using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Kubernetes;
 using HaAgent.Simulation.Postgres;
 using Microsoft.Extensions.Logging;
 
@@ -38,6 +40,8 @@ internal sealed record SimAgentEnvironment
 
     /// <summary>The Consul that the agent uses instead of etcd, or null.</summary>
     public required SimConsul? Consul { get; init; }
+
+    public required SimKubernetes? Kubernetes { get; init; }
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
@@ -375,6 +379,16 @@ internal sealed class SimAgent
         if (_environment.Consul is { } consul)
         {
             return ConsulDcs.Start(consul.CreateOptions(Process, scope, name), timing, _clock, log);
+        }
+
+        if (_environment.Kubernetes is { } api)
+        {
+            return new KubernetesBackend(api.CreateOptions(Process, scope, name)).Start(
+                settings.Timing,
+                _clock,
+                random.ToRandom(),
+                log
+            );
         }
 
         var options = EtcdOptions.Read(_environment.Etcd, scope, null, name);

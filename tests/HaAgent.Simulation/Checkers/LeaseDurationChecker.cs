@@ -22,7 +22,8 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
         if (
             leaseId == 0
             || exemptions.IsLockUnreliable
-            || cluster.Etcd.GetRemainingLeaseTime(leaseId) is not { } remaining
+            || (cluster.KeyMirror?.GetRemainingLeaseTime(leaseId) ?? cluster.Etcd.GetRemainingLeaseTime(leaseId))
+                is not { } remaining
         )
         {
             return;

@@ -37,6 +37,9 @@ internal sealed record ClusterPlan
     /// <summary>If true, the agents use Consul, and the etcd members act as its servers.</summary>
     public bool HasConsul { get; init; }
 
+    /// <summary>Whether the agents use Kubernetes, as in every fifteenth history from seed 46 on.</summary>
+    public bool HasKubernetes { get; init; }
+
     /// <summary><c>consul.consistency</c>: the consistency mode of blocking queries.</summary>
     public ConsulConsistency ConsulConsistency { get; init; }
 
@@ -134,6 +137,7 @@ internal sealed record ClusterPlan
         var sync = SimRandom.Create(seed, "sync");
         var slots = SimRandom.Create(seed, "slots");
         var hasConsul = seed >= FirstConsulSeed && seed % 5 == 0;
+        var hasKubernetes = seed > FirstConsulSeed && seed % 15 == 1;
         var plan = new ClusterPlan
         {
             HasPhysicalSlot = slots.NextBool(0.3),
@@ -155,13 +159,14 @@ internal sealed record ClusterPlan
             MayRemoveData = true,
             PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
-            HasOldEtcd = random.NextBool(0.25) && !hasConsul,
+            HasOldEtcd = random.NextBool(0.25) && !hasConsul && !hasKubernetes,
+            HasKubernetes = hasKubernetes,
             HasConsul = hasConsul,
             ConsulConsistency = SimRandom.Create(seed, "consistency").Pick(Enum.GetValues<ConsulConsistency>()),
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
             HasScripts = random.NextBool(0.3),
-            HasEtcdAuthentication = random.NextBool(0.5) && !hasConsul,
+            HasEtcdAuthentication = random.NextBool(0.5) && !hasConsul && !hasKubernetes,
         };
         return hasShortTtl && SimRandom.Create(seed, "profile").NextBool(0.6) ? plan.WithFastProfile() : plan;
     }
@@ -232,6 +237,7 @@ internal sealed record ClusterPlan
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout ?? 300}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
+                + $"{(HasKubernetes ? ", Kubernetes" : "")}"
                 + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsul ? $", Consul ({ConsulConsistency})" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );

@@ -11,6 +11,7 @@ using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Kubernetes;
 using HaAgent.Simulation.Postgres;
 using SimServer = HaAgent.Simulation.Postgres.SimPostgresServer;
 
@@ -55,6 +56,8 @@ internal sealed class SimCluster
         ];
         Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.17", IsConsul = plan.HasConsul };
         Consul = plan.HasConsul ? new(Etcd, plan.ConsulConsistency) : null;
+        Kubernetes = plan.HasKubernetes ? new(Etcd, usesEndpoints: plan.HasDedicatedEtcdHosts) : null;
+        KeyMirror = Kubernetes is null ? null : new SimKeyMirror(Kubernetes, Prefix);
         if (plan.HasEtcdAuthentication)
         {
             Etcd.Auth.User = EtcdCredentials;
@@ -67,6 +70,10 @@ internal sealed class SimCluster
         foreach (var node in Nodes)
         {
             _byName.Add(node.Name, node);
+            KeyMirror?.RunKubelet(node.Name, () =>
+                node is { IsDown: false, Host.IsFrozen: false, Agent.Process: { IsDead: false, IsFrozen: false } }
+                && Etcd.IsQuorumReachableFrom(node.Name)
+            );
         }
     }
 
@@ -84,6 +91,10 @@ internal sealed class SimCluster
 
     /// <summary>Null if the agents use etcd.</summary>
     public SimConsul? Consul { get; }
+
+    public SimKubernetes? Kubernetes { get; }
+
+    public SimKeyMirror? KeyMirror { get; }
     public ImmutableArray<SimHost> EtcdHosts { get; }
     public SimPostgresEnvironment Postgres { get; }
     public IReadOnlyList<SimNode> Nodes { get; }

@@ -55,6 +55,7 @@ internal sealed class SimNode
             },
             Etcd = BuildEtcdSection(cluster),
             Consul = cluster.Consul,
+            Kubernetes = cluster.Kubernetes,
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,

@@ -12,7 +12,7 @@ internal sealed class SimConsulAgent : HttpMessageHandler
     private readonly SimConsul _consul;
     private readonly SimProcess _caller;
     private readonly SimConsulApi _api;
-    private readonly List<SimConsulCall> _openCalls = [];
+    private readonly List<SimHttpCall> _openCalls = [];
     private SimEtcdMember _server;
 
     public SimConsulAgent(SimConsul consul, SimProcess caller)
@@ -38,7 +38,7 @@ internal sealed class SimConsulAgent : HttpMessageHandler
         var server = _server;
         if (_api.CreateCall(request, server) is not { } call)
         {
-            return Task.FromResult(SimConsulResponse.NotFound.ToMessage());
+            return Task.FromResult(SimHttpResponse.NotFound.ToMessage());
         }
 
         var cancellation = cancellationToken.Register(() =>
@@ -51,7 +51,7 @@ internal sealed class SimConsulAgent : HttpMessageHandler
             _openCalls.Remove(call);
             if (!hasSucceeded && server == _server)
             {
-                SwitchServer();
+                _server = Servers.FindNextReachable(server, _caller.Host);
             }
         };
         Servers.Transport.Send(
@@ -62,15 +62,6 @@ internal sealed class SimConsulAgent : HttpMessageHandler
         );
         return call.Response;
     }
-
-    /// <summary>Chooses the next server that the gossip protocol would report as alive, if there is one.</summary>
-    private void SwitchServer() =>
-        _server = Servers
-            .Members.OrderBy(member => member.Index <= _server.Index)
-            .FirstOrDefault(
-                member => member.IsUp && Servers.World.Network.AreConnected(_caller.Host.Name, member.Name),
-                _server
-            );
 
     private void OnAgentStopped(string host)
     {

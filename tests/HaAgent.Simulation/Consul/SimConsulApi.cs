@@ -16,7 +16,7 @@ internal sealed class SimConsulApi(SimConsul consul, SimProcess caller)
     private static readonly TimeSpan MaxTtl = TimeSpan.FromHours(24);
 
     /// <summary>Returns the call to send to <paramref name="server"/>, or null for an unknown path.</summary>
-    public SimConsulCall? CreateCall(HttpRequestMessage request, SimEtcdMember server) =>
+    public SimHttpCall? CreateCall(HttpRequestMessage request, SimEtcdMember server) =>
         Uri.UnescapeDataString(request.RequestUri!.AbsolutePath).Split('/')[2..] switch
         {
             ["kv", .. var path] => ListKeys($"/{string.Join('/', path)}", request.RequestUri.Query),
@@ -65,7 +65,7 @@ internal sealed class SimConsulApi(SimConsul consul, SimProcess caller)
         if (ttl < minimum || ttl > MaxTtl)
         {
             var error = $"Invalid Session TTL '{ttlText}', must be between [{minimum.Seconds}s=24h0m0s]";
-            return new(caller, new StatusRequest(), _ => SimConsulResponse.Error(error));
+            return new(caller, new StatusRequest(), _ => SimHttpResponse.Error(error));
         }
 
         var id = Guid.Parse($"{consul.Random.Next():x16}{consul.Random.Next():x16}").ToString();
@@ -75,12 +75,12 @@ internal sealed class SimConsulApi(SimConsul consul, SimProcess caller)
             TTL = (long)(ttl * SimConsul.Terms.ExpiryFactor).TotalSeconds,
         };
         consul.Sessions.Add(grant.ID, new(new(id, ttlText), ParseDuration((string?)body["LockDelay"] ?? "15s")));
-        return new(caller, grant, _ => SimConsulResponse.Json(new(id), ConsulJson.Default.SessionJson));
+        return new(caller, grant, _ => SimHttpResponse.Json(new(id), ConsulJson.Default.SessionJson));
     }
 
     private SimTranslatedCall RenewSession(long lease) =>
         new(caller, new LeaseKeepAliveRequest { ID = lease }, result =>
-            result is LeaseKeepAliveResponse { TTL: > 0 } ? ListSessions([lease]) : SimConsulResponse.NotFound
+            result is LeaseKeepAliveResponse { TTL: > 0 } ? ListSessions([lease]) : SimHttpResponse.NotFound
         );
 
     /// <summary>Reads a session once an empty linearizable read has confirmed the quorum.</summary>
@@ -91,11 +91,11 @@ internal sealed class SimConsulApi(SimConsul consul, SimProcess caller)
 
     private SimTranslatedCall ReadRaftLeader(SimEtcdMember server) =>
         new(caller, new StatusRequest(), _ =>
-            SimConsulResponse.Json(server.Raft.Leader?.Name ?? "", ConsulJson.Default.String)
+            SimHttpResponse.Json(server.Raft.Leader?.Name ?? "", ConsulJson.Default.String)
         );
 
-    private SimConsulResponse ListSessions(long[] leases) =>
-        SimConsulResponse.Json(
+    private SimHttpResponse ListSessions(long[] leases) =>
+        SimHttpResponse.Json(
             [.. leases.Select(lease => consul.Sessions[lease].Json)],
             ConsulJson.Default.SessionJsonArray
         );

@@ -15,11 +15,11 @@ namespace HaAgent.Simulation.Consul;
 /// to be the Raft leader, which verifies that only for a consistent query.
 /// </remarks>
 internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string prefix)
-    : SimConsulCall(caller, new RangeRequest())
+    : SimHttpCall(caller, new RangeRequest())
 {
     private static readonly TimeSpan NoLeaderRetryInterval = TimeSpan.FromSeconds(0.25);
 
-    private SimConsulResponse? _listing;
+    private SimHttpResponse? _listing;
 
     public ConsulConsistency Consistency { get; init; }
 
@@ -44,7 +44,7 @@ internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string
         return true;
     }
 
-    protected override SimConsulResponse BuildResponse(IMessage result) => _listing!;
+    protected override SimHttpResponse BuildResponse(IMessage result) => _listing!;
 
     private void WaitForChange(SimEtcdMember source, Action onEnded)
     {
@@ -98,7 +98,7 @@ internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string
         }
     }
 
-    private SimConsulResponse List(long revision)
+    private SimHttpResponse List(long revision)
     {
         if (revision < Servers.Keyspace.Revision)
         {
@@ -108,12 +108,12 @@ internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string
         var entries = Servers.Keyspace.ListAt(revision, prefix).Values.Select(consul.ToEntry).ToArray();
         if (entries.Length == 0)
         {
-            return SimConsulResponse.NotFound;
+            return SimHttpResponse.NotFound;
         }
 
         return ListsOnlyNames
-            ? SimConsulResponse.Json([.. entries.Select(entry => entry.Key)], ConsulJson.Default.StringArray)
-            : SimConsulResponse.Json(entries, ConsulJson.Default.KvEntryJsonArray);
+            ? SimHttpResponse.Json([.. entries.Select(entry => entry.Key)], ConsulJson.Default.StringArray)
+            : SimHttpResponse.Json(entries, ConsulJson.Default.KvEntryJsonArray);
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ namespace HaAgent.Simulation.Consul;
 /// A request to <c>/v1/txn</c>. Its operations run in order on a copy of the keys, which is stored if none has failed.
 /// </summary>
 internal sealed class SimConsulTransaction(SimConsul consul, SimProcess caller, KvOperationJson[] operations)
-    : SimConsulCall(caller, Summarize(operations))
+    : SimHttpCall(caller, Summarize(operations))
 {
     private readonly List<TxnResultJson> _results = [];
     private readonly List<TxnErrorJson> _errors = [];
@@ -43,10 +43,10 @@ internal sealed class SimConsulTransaction(SimConsul consul, SimProcess caller, 
         return new() { Succeeded = keyspace.Revision == _index };
     }
 
-    protected override SimConsulResponse BuildResponse(IMessage result) =>
+    protected override SimHttpResponse BuildResponse(IMessage result) =>
         _errors.Count == 0
-            ? SimConsulResponse.Json(new([.. _results]), ConsulJson.Default.TxnResponseJson)
-            : SimConsulResponse.Json(new(Errors: [.. _errors]), ConsulJson.Default.TxnResponseJson) with
+            ? SimHttpResponse.Json(new([.. _results]), ConsulJson.Default.TxnResponseJson)
+            : SimHttpResponse.Json(new(Errors: [.. _errors]), ConsulJson.Default.TxnResponseJson) with
             {
                 Status = HttpStatusCode.Conflict,
             };

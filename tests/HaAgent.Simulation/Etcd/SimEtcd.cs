@@ -154,6 +154,12 @@ internal sealed class SimEtcd
         );
     }
 
+    /// <summary>Returns the next member that a health check from the host would report as alive, if any.</summary>
+    public SimEtcdMember FindNextReachable(SimEtcdMember failed, SimHost host) =>
+        Members
+            .OrderBy(member => member.Index <= failed.Index)
+            .FirstOrDefault(member => member.IsUp && World.Network.AreConnected(host.Name, member.Name), failed);
+
     /// <summary>Returns the committed value of the key with this full path, or null if it does not exist.</summary>
     public StoredKey? Find(string path) =>
         Keyspace.Find(path) is { } key

@@ -4,6 +4,7 @@ using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Consul;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Kubernetes;
 
 namespace HaAgent.Simulation.Faults;
 
@@ -184,6 +185,11 @@ internal static class EtcdFaults
             return null;
         }
 
+        if (context.Cluster.Kubernetes is not null)
+        {
+            return DeleteObject(context);
+        }
+
         if (context.Cluster.Consul is { } consul)
         {
             return DestroySession(context, consul, context.Cluster.Leader);
@@ -212,6 +218,21 @@ internal static class EtcdFaults
         return new($"the Consul agent of {leader} leaves", context.PickOutageDuration(), () =>
             consul.StartAgent(leader)
         );
+    }
+
+    /// <summary>Kubernetes has no leases, but a controller or an operator can delete an object.</summary>
+    private static ActiveFault? DeleteObject(FaultContext context)
+    {
+        var paths = context
+            .Etcd.Keyspace.ListAt(context.Etcd.Keyspace.Revision, SimKubernetes.Registry)
+            .Keys.Where(path =>
+                !path.Contains("/pods/", StringComparison.Ordinal)
+                && !path.EndsWith("-config", StringComparison.Ordinal)
+            )
+            .ToArray();
+        return paths.Length > 0 && context.Random.Pick(paths) is var victim && context.Etcd.Faults.Delete(victim)
+            ? new($"{victim} is deleted", TimeSpan.Zero)
+            : null;
     }
 
     private static ActiveFault LoseReply(FaultContext context)

@@ -5,21 +5,20 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using HaAgent.Dcs.Grpc;
-using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 
-namespace HaAgent.Simulation.Consul;
+namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A response of Consul's HTTP API.</summary>
+/// <summary>A response of the HTTP API of Consul or Kubernetes.</summary>
 /// <param name="Index">The value of the <c>X-Consul-Index</c> header, or null.</param>
-internal sealed record SimConsulResponse(HttpStatusCode Status, byte[] Body, long? Index = null)
+internal sealed record SimHttpResponse(HttpStatusCode Status, byte[] Body, long? Index = null)
 {
-    public static readonly SimConsulResponse NotFound = new(HttpStatusCode.NotFound, []);
+    public static readonly SimHttpResponse NotFound = new(HttpStatusCode.NotFound, []);
 
-    public static SimConsulResponse Json<T>(T value, JsonTypeInfo<T> type) =>
+    public static SimHttpResponse Json<T>(T value, JsonTypeInfo<T> type) =>
         new(HttpStatusCode.OK, JsonSerializer.SerializeToUtf8Bytes(value, type));
 
-    public static SimConsulResponse Error(string text) =>
+    public static SimHttpResponse Error(string text) =>
         new(HttpStatusCode.InternalServerError, Encoding.UTF8.GetBytes(text));
 
     public HttpResponseMessage ToMessage()
@@ -34,9 +33,9 @@ internal sealed record SimConsulResponse(HttpStatusCode Status, byte[] Body, lon
     }
 }
 
-/// <summary>An HTTP request that a Consul agent has forwarded to a server.</summary>
+/// <summary>An HTTP request to a member that acts as a server of Consul or Kubernetes.</summary>
 /// <param name="request">The corresponding request of etcd. Faults select a call by its type.</param>
-internal abstract class SimConsulCall(SimProcess caller, IMessage request) : SimCall(caller, request, token: null)
+internal abstract class SimHttpCall(SimProcess caller, IMessage request) : SimCall(caller, request, token: null)
 {
     // HttpClient does not return to its caller's context. Its continuations stay on the simulator's thread only if this
     // task is completed outside of an event loop.
@@ -51,7 +50,7 @@ internal abstract class SimConsulCall(SimProcess caller, IMessage request) : Sim
     {
         if (TryClose(hasSucceeded: message is not null))
         {
-            var response = message is null ? SimConsulResponse.Error(Describe(status)) : BuildResponse(message);
+            var response = message is null ? SimHttpResponse.Error(Describe(status)) : BuildResponse(message);
             _response.SetResult(response.ToMessage());
         }
     }
@@ -65,7 +64,7 @@ internal abstract class SimConsulCall(SimProcess caller, IMessage request) : Sim
             }
         });
 
-    protected abstract SimConsulResponse BuildResponse(IMessage result);
+    protected abstract SimHttpResponse BuildResponse(IMessage result);
 
     private static string Describe(GrpcStatus status) =>
         status.Message switch
@@ -90,11 +89,8 @@ internal abstract class SimConsulCall(SimProcess caller, IMessage request) : Sim
 }
 
 /// <summary>A call that the servers handle as etcd does, so that only its response needs to be translated.</summary>
-internal sealed class SimTranslatedCall(
-    SimProcess caller,
-    IMessage request,
-    Func<IMessage, SimConsulResponse> translate
-) : SimConsulCall(caller, request)
+internal sealed class SimTranslatedCall(SimProcess caller, IMessage request, Func<IMessage, SimHttpResponse> translate)
+    : SimHttpCall(caller, request)
 {
-    protected override SimConsulResponse BuildResponse(IMessage result) => translate(result);
+    protected override SimHttpResponse BuildResponse(IMessage result) => translate(result);
 }
