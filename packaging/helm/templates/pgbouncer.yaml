@@ -1,0 +1,116 @@
+{{- define "haagent.poolerDefaults" -}}
+listen_addr: "*"
+listen_port: 6432
+unix_socket_dir: ""
+pool_mode: transaction
+max_client_conn: 1000
+default_pool_size: 20
+auth_type: scram-sha-256
+auth_file: /tmp/userlist.txt
+auth_query: SELECT * FROM pgbouncer.get_auth($1)
+admin_users: pgbouncer_auth
+server_login_retry: 1
+server_connect_timeout: 5
+ignore_startup_parameters: extra_float_digits
+log_connections: 0
+log_disconnections: 0
+{{- if .Values.tlsSecret }}
+client_tls_sslmode: require
+client_tls_cert_file: /etc/tls/tls.crt
+client_tls_key_file: /etc/tls/tls.key
+server_tls_sslmode: require
+{{- end }}
+{{- end }}
+
+{{- define "haagent.poolerContainer" -}}
+{{ include "haagent.container" . }}
+resources: {{ toJson .Values.pgbouncer.resources }}
+volumeMounts:
+  - {name: files, mountPath: /etc/pgbouncer}
+  - {name: passwords, mountPath: /etc/passwords}
+  - {name: tmp, mountPath: /tmp}
+  {{- if .Values.tlsSecret }}
+  - {name: tls, mountPath: /etc/tls}
+  {{- end }}
+{{- end }}
+
+{{- if .Values.pgbouncer.enabled }}
+{{- $settings := mergeOverwrite (include "haagent.poolerDefaults" . | fromYaml) .Values.pgbouncer.settings }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "haagent.metadata" (list . "-pooler") | nindent 2 }}
+data:
+  pgbouncer.ini: |
+    %include /tmp/databases.ini
+
+    [pgbouncer]
+    {{- include "haagent.ini" $settings | indent 4 }}
+  follower.yml: |
+    {{- include "haagent.dcs" . | nindent 4 }}
+    haagent:
+      pgbouncer:
+        address: 127.0.0.1:6432
+        databases_file: /tmp/databases.ini
+        authentication: {{- include "haagent.consoleLogin" . | nindent 10 }}
+  prepare.sh: |
+    printf '[databases]\n* = host={{ .Release.Name }} port=5432 auth_user=pgbouncer_auth\n' >/tmp/databases.ini
+  run.sh: | {{- .Files.Get "files/pgbouncer.sh" | nindent 4 }}
+---
+# The poolers have their own Pods, so that their clients stay connected while the members are replaced. The members
+# need a stable name for each of them.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "haagent.metadata" (list . "-pooler") | nindent 2 }}
+spec:
+  replicas: {{ .Values.pgbouncer.replicas }}
+  serviceName: {{ .Release.Name }}-pods
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "haagent.poolerLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "haagent.poolerLabels" . | nindent 8 }}
+      annotations: {checksum/config: {{ toJson $settings | sha256sum | quote }}}
+    spec:
+      serviceAccountName: {{ .Release.Name }}-pooler
+      {{- include "haagent.pod" . | nindent 6 }}
+      {{- include "haagent.affinity" (list . "haagent.poolerLabels") | nindent 6 }}
+      initContainers:
+        - name: prepare
+          args: [sh, -e, /etc/pgbouncer/prepare.sh]
+          {{- include "haagent.poolerContainer" . | nindent 10 }}
+      containers:
+        - name: pgbouncer
+          args: [bash, /etc/pgbouncer/run.sh]
+          ports: [{name: pgbouncer, containerPort: 6432}]
+          readinessProbe: {tcpSocket: {port: pgbouncer}, periodSeconds: 2}
+          {{- include "haagent.poolerContainer" . | nindent 10 }}
+        - name: follower
+          args: [haagent, --follow-leader, /etc/pgbouncer/follower.yml]
+          {{- include "haagent.poolerContainer" . | nindent 10 }}
+      volumes:
+        - {name: files, configMap: {name: {{ .Release.Name }}-pooler}}
+        - name: passwords
+          secret: {secretName: {{ include "haagent.secretName" . }}, defaultMode: 0440, items: [{key: pgbouncer, path: pgbouncer}]}
+        - {name: tmp, emptyDir: {medium: Memory}}
+        {{- with .Values.tlsSecret }}
+        - {name: tls, secret: {secretName: {{ . }}, defaultMode: 0440}}
+        {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata: {{- include "haagent.metadata" (list . "-pooler") | nindent 2 }}
+  annotations: {{ toJson .Values.service.annotations }}
+spec:
+  type: {{ .Values.service.type }}
+  ports: [{name: pgbouncer, port: 5432, targetPort: pgbouncer}]
+  selector: {{- include "haagent.poolerLabels" . | nindent 4 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "haagent.metadata" (list . "-pooler") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "haagent.poolerLabels" . | nindent 6 }}
+{{- end }}
