@@ -1,0 +1,147 @@
+# shellcheck shell=bash
+# Functions for a script that runs below the `enter` of cluster.sh, and tests the release "db" in $HELM_NAMESPACE.
+
+scripts=$(dirname "${BASH_SOURCE[0]}")
+chart=$scripts/../../../packaging/helm
+psql=$(find /usr/lib/postgresql/*/bin/psql | tail -1)
+
+kubectl() { command kubectl --namespace "$HELM_NAMESPACE" "$@"; }
+get() { curl -fs --noproxy '*' --max-time 2 "$@"; }
+ctl() { kubectl exec --stdin "${pod:-db-0}" -- haagentctl "$@"; }
+ip_of() { kubectl get pod "$1" --output 'jsonpath={.status.podIP}'; }
+node_of() { kubectl get pod "$1" --output 'jsonpath={.spec.nodeName}'; }
+volume_of() { echo ~/volumes/"$(kubectl get pvc "data-$1" --output 'jsonpath={.spec.volumeName}')"; }
+has_logged() { [[ $(kubectl logs "$1") == *"$2"* ]]; }
+fails() { ! "$@"; }
+
+eventually() {
+  local - deadline=$((SECONDS + 180))
+  set +x
+  until "$@" &>/dev/null; do
+    ((SECONDS < deadline)) || { "$@"; return; }
+    sleep 1
+  done
+}
+
+create_namespace() {
+  kubectl create namespace "$HELM_NAMESPACE"
+  kubectl label namespace "$HELM_NAMESPACE" pod-security.kubernetes.io/enforce=restricted
+}
+
+# Usage: create_tls_secret [COMMON_NAME]
+create_tls_secret() {
+  openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.crt -subj "/CN=${1:-db}" \
+    -addext subjectAltName=DNS:db,DNS:db-0.db-pods,DNS:db-1.db-pods 2>/dev/null
+  kubectl create secret tls tls --key tls.key --cert tls.crt
+}
+
+# Creates the claim "shared", which the Pods of all nodes can mount.
+create_shared_volume() {
+  install -d -o 999 ~/"volumes/$HELM_NAMESPACE"
+  kubectl create --filename - <<END
+---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: $HELM_NAMESPACE}, spec: {storageClassName: $HELM_NAMESPACE,
+ accessModes: [ReadWriteMany], capacity: {storage: 1Gi}, hostPath: {path: $HOME/volumes/$HELM_NAMESPACE}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: shared}, spec: {storageClassName: $HELM_NAMESPACE,
+ accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}}
+END
+}
+
+# Usage: apply_manifest NAME RESOURCE. Starts the members of NAME.yaml instead of the chart, with Patroni's permissions.
+apply_manifest() {
+  kubectl create role pods --resource pods --verb list,watch,patch
+  kubectl create role state --resource "$2" --verb get,list,watch,create,patch
+  kubectl create rolebinding pods --role pods --serviceaccount "$HELM_NAMESPACE:default"
+  kubectl create rolebinding state --role state --serviceaccount "$HELM_NAMESPACE:default"
+  kubectl create clusterrole "$HELM_NAMESPACE" --resource endpoints --resource-name kubernetes --verb get
+  kubectl create clusterrolebinding "$HELM_NAMESPACE" --clusterrole "$HELM_NAMESPACE" --serviceaccount "$HELM_NAMESPACE:default"
+  sed "s/NAMESPACE/$HELM_NAMESPACE/" "$scripts/$1.yaml" | kubectl create --filename -
+  kubectl rollout status statefulset/db --timeout 3m
+}
+
+deploy() {
+  helm upgrade --install db "$chart" --reset-then-reuse-values \
+    --set image.repository=localhost/haagent,image.tag=test,antiAffinity.required=true "$@"
+}
+
+# Prints the members that pass a health check, such as "primary".
+members() {
+  local - name ip deleted
+  set +x
+  kubectl get pods --selector app.kubernetes.io/name=haagent --output \
+    'jsonpath={range .items[*]}{.metadata.name} {.status.podIP} {.metadata.deletionTimestamp}{"\n"}{end}' |
+    while read -r name ip deleted; do
+      if [[ -z $deleted ]] && get --output /dev/null "$ip:8008/$1"; then echo "$name"; fi
+    done
+}
+
+leader() { members primary | grep .; }
+standby() { { members sync && members quorum; } | sed -n 1p | grep .; }
+has_leader_other_than() { leader | grep -vx "$1"; }
+is_healthy() { leader && [[ $(members readiness | wc -l) == "${1:-3}" ]] && standby; }
+
+# Prints the connection string for a Service. Its timeouts make a client notice a lost server quickly.
+connection() {
+  echo "host=$(kubectl get service "${1:-db}" --output 'jsonpath={.spec.clusterIP}') user=app connect_timeout=2" \
+    "password=$(kubectl get secret db-passwords --output 'jsonpath={.data.app}' | base64 -d)" \
+    tcp_user_timeout=500 keepalives_idle=1 keepalives_interval=1
+}
+
+sql() { ip netns exec n1 "$psql" -XAtq --set ON_ERROR_STOP=1 "$(connection "${2:-db}")" --command "$1"; }
+
+# Usage: repeat_sql NODE CONNECTION INTERVAL STATEMENT. It reconnects after errors, and prints when each row arrived.
+repeat_sql() {
+  while [[ -e running ]] && sleep "$3"; do
+    nsenter --net="/run/netns/$1" "$psql" -XAtq --set ON_ERROR_STOP=1 "$2" <<<"$4 \\watch $3"
+  done | while read -r row && [[ -e running ]]; do [[ -z $row ]] || echo "$EPOCHREALTIME $row"; done
+}
+
+start_client() { setsid --fork bash -c '. "$0"; repeat_sql "$@"' "$scripts/release.sh" "$@" 2>>errors </dev/null; }
+
+# Usage: start_writer [SERVICE]. The writer runs on the node n1, and appends to the file "commits".
+start_writer() {
+  eventually sql 'CREATE TABLE IF NOT EXISTS writes (id uuid DEFAULT gen_random_uuid())' "$@"
+  touch running commits timelines
+  start_client n1 "$(connection "$@")" 0.03 'INSERT INTO writes DEFAULT VALUES RETURNING id' >>commits
+  await_commits
+}
+
+# On each node, a client records the timeline of the primary that it reaches. It waits for no standby.
+start_witnesses() {
+  local node
+  for node in n1 n2 n3; do
+    start_client $node "$(connection) options=--synchronous_commit=local" 0.3 'INSERT INTO writes DEFAULT VALUES
+      RETURNING extract(epoch FROM now()), left(pg_walfile_name(pg_current_wal_lsn()), 8)' >>timelines
+  done
+}
+
+has_commits() { (($(wc -l <commits) >= $1)); }
+await_commits() { eventually has_commits $(($(wc -l <commits) + 20)); }
+
+# Prints a directory in the cgroup hierarchy $1 that holds all processes of the Pod $2.
+cgroup_of() { find "/sys/fs/cgroup/$1/" -name "pod$(kubectl get pod "$2" --output 'jsonpath={.metadata.uid}')"; }
+
+# Kills a Pod's container, as the OOM killer does.
+kill_pod() { cat "$(cgroup_of pids "$1")"/*/cgroup.procs | grep -Fx "$(pgrep -x tini)" | xargs kill -KILL; }
+
+# Cuts the leader's node off, and waits for the failover. The writer's node stays connected.
+cut_off_leader() {
+  if [[ $(node_of "$(leader)") == n1 ]]; then
+    ctl switchover --force --candidate "$(standby)"
+    eventually is_healthy
+  fi
+  ip link set "$(node_of "$(leader)")" down
+  await_commits
+}
+
+stop_component() { touch ~/"$1.off" && pkill -KILL --full "^$1"; }
+start_component() { rm ~/"$1.off" && eventually kubectl get --raw /readyz; }
+
+repair_cluster() {
+  rm -f ~/*.off
+  pkill -CONT --full '^(etcd|kube-)'
+  printf 'link set %s up\n' n1 n2 n3 | ip -batch -
+  eventually kubectl uncordon n1 n2 n3
+  kubectl wait --for condition=Ready --timeout 2m nodes --all
+}
