@@ -57,6 +57,7 @@ nav:
   - Deploy:
       - How clients reach the primary: deploy/overview.md
       - Ansible: deploy/ansible.md
+      - Kubernetes with Helm: deploy/kubernetes.md
       - HAProxy and Keepalived: deploy/haproxy-keepalived.md
       - Strict synchronous replication: deploy/synchronous.md
       - PgBouncer and pgBackRest: deploy/pgbouncer-pgbackrest.md
@@ -84,6 +85,7 @@ nav:
       - PostgreSQL parameters: configure/postgresql-parameters.md
       - etcd: configure/etcd.md
       - Consul: configure/consul.md
+      - Kubernetes: configure/kubernetes.md
       - PgBouncer: configure/pgbouncer.md
       - HAProxy: configure/haproxy.md
       - Floating IP address: configure/floating-ip.md
