@@ -18,7 +18,7 @@ public abstract class BackendContractTests : DcsContractTests
         TestAsync(async () =>
         {
             var a = StartAgent("a");
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             await using var client = OpenForOperator(Scope);
             Assert.Equal(held.LeaseId, (await ReadFreshAsync(client)).Leader?.LeaseId);
             Assert.Equal(WriteOutcome.Written, await WriteConfigAsync(client, """{"ttl":40}"""));
@@ -34,7 +34,7 @@ public abstract class BackendContractTests : DcsContractTests
             await using var neighbor = OpenForOperator(Scope + "2");
             await WriteConfigAsync(client, "{}");
             await WriteConfigAsync(neighbor, "{}");
-            await StartAgent("a").AcquireAsync(Deadline, Cancellation);
+            await StartAgent("a").AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(WriteOutcome.Written, await client.DeleteClusterAsync(Deadline, Cancellation));
             Assert.True(await ReadFreshAsync(client) is { Config: null, IsUnlocked: true });
             Assert.NotNull((await ReadFreshAsync(neighbor)).Config);
@@ -45,7 +45,7 @@ public abstract class BackendContractTests : DcsContractTests
         TestAsync(async () =>
         {
             var member = StartAgent("leader");
-            await member.AcquireAsync(Deadline, Cancellation);
+            await member.AcquireAsync(null, Deadline, Cancellation);
             await member.WriteMemberAsync("{}", Deadline, Cancellation);
             var otherScope = Scope + (IsKeyValueStore ? "2/0" : "2-0");
             await using var neighbor = OpenForOperator(otherScope);
@@ -72,7 +72,7 @@ public abstract class BackendContractTests : DcsContractTests
         TestAsync(async () =>
         {
             var a = StartAgent("a");
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             await a.ReloadAsync(CreateBackend(Scope, "a"), Cancellation);
             Assert.Equal(held.LeaseId, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).LeaseId);
         });

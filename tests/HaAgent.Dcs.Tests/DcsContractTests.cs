@@ -72,7 +72,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var a = StartAgent("a");
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             var deadline = new WriteAuthority.None().FenceAt;
             var outcome = await a.WriteIfLeaderAsync(DcsRecord.Config, "{}", DcsVersion.Absent, deadline, Cancellation);
             Assert.Equal(WriteOutcome.Unknown, outcome);
@@ -84,7 +84,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var agents = Enumerable.Range(0, 5).Select(i => StartAgent($"n{i}")).ToArray();
-            var results = await Task.WhenAll(agents.Select(agent => agent.AcquireAsync(Deadline, Cancellation)));
+            var results = await Task.WhenAll(agents.Select(agent => agent.AcquireAsync(null, Deadline, Cancellation)));
             Assert.Equal(1, results.Count(result => result.Outcome == LeaseOutcome.Held));
             Assert.Equal(4, results.Count(result => result.Outcome == LeaseOutcome.NotHeld));
         });
@@ -95,7 +95,7 @@ public abstract class DcsContractTests
         {
             var a = StartAgent("a");
             var before = Instant.Now(Clock);
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(LeaseOutcome.Held, held.Outcome);
             Assert.True(held.SentAt >= before);
             Assert.True(held.SentAt <= Instant.Now(Clock));
@@ -108,7 +108,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var a = StartAgent("a");
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             var renewed = await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
             Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
             Assert.True(renewed.SentAt > held.SentAt);
@@ -120,7 +120,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(LeaseOutcome.NotHeld, (await b.RenewAsync(mayCreate: true, Deadline, Cancellation)).Outcome);
             Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).Outcome);
         });
@@ -140,9 +140,9 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(WriteOutcome.Written, await a.ReleaseAsync(Deadline, Cancellation));
-            Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(null, Deadline, Cancellation)).Outcome);
             Assert.Equal(WriteOutcome.Conflict, await a.ReleaseAsync(Deadline, Cancellation));
             Assert.Equal(new NodeName("b"), (await ReadFreshAsync(a)).LeaderName);
         });
@@ -152,7 +152,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(LeaseOutcome.Held, (await a.ForceAcquireAsync(Deadline, Cancellation)).Outcome);
             Assert.Equal(LeaseOutcome.NotHeld, (await b.RenewAsync(mayCreate: false, Deadline, Cancellation)).Outcome);
         });
@@ -162,7 +162,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var before = StartAgent("a");
-            var old = await before.AcquireAsync(Deadline, Cancellation);
+            var old = await before.AcquireAsync(null, Deadline, Cancellation);
             var after = StartAgent("a");
             var moved = await after.RenewAsync(mayCreate: false, Deadline, Cancellation);
             Assert.Equal(LeaseOutcome.Held, moved.Outcome);
@@ -175,7 +175,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, sameName) = (StartAgent("a"), StartAgent("a"));
-            Assert.Equal(LeaseOutcome.Held, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.Held, (await a.AcquireAsync(null, Deadline, Cancellation)).Outcome);
             Assert.Equal(
                 LeaseOutcome.Held,
                 (await sameName.RenewAsync(mayCreate: false, Deadline, Cancellation)).Outcome
@@ -263,7 +263,7 @@ public abstract class DcsContractTests
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(b, "b"));
             Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(a, "a"));
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", expected: DcsVersion.Absent));
@@ -274,7 +274,7 @@ public abstract class DcsContractTests
             );
 
             await a.ReleaseAsync(Deadline, Cancellation);
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
             var written = (await ReadFreshAsync(a)).Sync;
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a", written.Version));
             Assert.Equal(written.Version, (await ReadFreshAsync(a)).Sync.Version);
@@ -290,7 +290,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await b.ForceAcquireAsync(Deadline, Cancellation);
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
             Assert.Equal(WriteOutcome.Written, await WriteWhileLeadingAsync(b, "b"));
@@ -318,7 +318,7 @@ public abstract class DcsContractTests
             var (a, b) = (StartAgent("a"), StartAgent("b"));
             await b.ReadAsync(Deadline, Cancellation);
             var acquired = WaitForChangeAsync(b, DcsChange.Leader);
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await acquired.WaitAsync(TimeSpan.FromSeconds(10), Clock, Cancellation);
             Assert.Equal(new NodeName("a"), GetLatest(b).LeaderName);
             var released = WaitForChangeAsync(b, DcsChange.Leader);
@@ -339,7 +339,7 @@ public abstract class DcsContractTests
                 Assert.Equal(new Lsn((ulong)i), GetLatest(a).Status.Optime);
             }
 
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(held.LeaseId, GetLatest(a).Leader!.LeaseId);
             await a.ReleaseAsync(Deadline, Cancellation);
             Assert.True(GetLatest(a).IsUnlocked);
@@ -377,7 +377,7 @@ public abstract class DcsContractTests
                 await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
             }
 
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Null((await WaitForStateAsync(b, state => !state.IsUnlocked)).VanishedLock);
             await a.ReleaseAsync(Deadline, Cancellation);
             var vanished = (await WaitForStateAsync(b, state => state.IsUnlocked)).VanishedLock;
@@ -394,7 +394,7 @@ public abstract class DcsContractTests
         {
             var (a, b) = (StartWithShortLease("a"), StartAgent("b"));
             await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
-            var held = await a.AcquireAsync(Deadline, Cancellation);
+            var held = await a.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(a.LeaseTerms.GetGuarantee(ShortTtl), held.GuaranteedFor);
             await WaitForStateAsync(b, state => !state.IsUnlocked);
             await WaitUntilAsync(async () =>
@@ -416,7 +416,7 @@ public abstract class DcsContractTests
             Assert.Equal(WriteOutcome.Conflict, await WriteWhileLeadingAsync(a, "a"));
             var lost = await a.RenewAsync(mayCreate: false, Deadline, Cancellation);
             Assert.Equal((LeaseOutcome.NotHeld, true), (lost.Outcome, lost.IsFree));
-            Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.Held, (await b.AcquireAsync(null, Deadline, Cancellation)).Outcome);
             Assert.Equal(WriteOutcome.Written, await a.WriteMemberAsync(MemberJson, Deadline, Cancellation));
             Assert.NotEqual(held.LeaseId, Assert.Single((await ReadFreshAsync(b)).Members).LeaseId);
         });
@@ -443,7 +443,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var a = StartAgent("a");
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             var before = (await ReadFreshAsync(a)).Leader!;
             var ttl = TimeSpan.FromSeconds(45);
             a.Configure(ttl, TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
@@ -460,7 +460,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
             Assert.Equal(
                 LeaseOutcome.NotHeld,
                 (await a.ReclaimAsync(DcsVersion.Absent, Deadline, Cancellation)).Outcome
@@ -478,10 +478,10 @@ public abstract class DcsContractTests
             var a = StartAgent("a");
             a.IsNameUnverified = true;
             Assert.Equal(WriteOutcome.Unknown, await a.WriteMemberAsync(MemberJson, Deadline, Cancellation));
-            Assert.Equal(LeaseOutcome.Unknown, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.Unknown, (await a.AcquireAsync(null, Deadline, Cancellation)).Outcome);
             Assert.True(await ReadFreshAsync(a) is { IsUnlocked: true, Members.IsEmpty: true });
             a.InheritLeases([]);
-            Assert.Equal(LeaseOutcome.Held, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.Held, (await a.AcquireAsync(null, Deadline, Cancellation)).Outcome);
         });
 
     [Fact]
@@ -524,7 +524,7 @@ public abstract class DcsContractTests
             const string Config = """{"note":"größer \" & + %20"}""";
             var a = StartAgent(name);
             await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await WriteAsync(a, DcsRecord.Config, Config);
             var state = await ReadFreshAsync(a);
             Assert.Equal(
@@ -538,7 +538,7 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             var before = (await ReadFreshAsync(a)).Leader;
             Assert.Null(await b.FindAccessProblemAsync(TimeSpan.FromSeconds(10), Cancellation));
             Assert.Equal(before, (await ReadFreshAsync(a)).Leader);

@@ -30,10 +30,10 @@ public abstract class KubernetesContractTests : BackendContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             var sync = await GetAsync(StateObject.Sync);
             await a.ReleaseAsync(Deadline, Cancellation);
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
 
             var error = await Assert.ThrowsAsync<ApiException>(() => AnnotateAsync(sync, new() { ["leader"] = "a" }));
             Assert.True(error.IsConflict);
@@ -44,7 +44,7 @@ public abstract class KubernetesContractTests : BackendContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await a.ReleaseAsync(Deadline, Cancellation);
             var electedOn = (await ReadFreshAsync(b)).Sync.Version;
             await AnnotateAsync(await GetAsync(StateObject.Sync), new() { ["leader"] = "a" });
@@ -58,18 +58,20 @@ public abstract class KubernetesContractTests : BackendContractTests
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
             await WriteAsync(a, DcsRecord.Config, "{}");
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await WriteAsync(a, DcsRecord.Status, """{"optime":7}""");
             await ReadFreshAsync(b);
             await DeleteAsync(StateObject.Leader);
 
-            Assert.Equal(LeaseOutcome.NotHeld, (await b.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.NotHeld, (await b.AcquireAsync(null, Deadline, Cancellation)).Outcome);
             Assert.Equal(LeaseOutcome.Held, (await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).Outcome);
             Assert.Equal("7", (await GetAsync(StateObject.Leader))["optime"]);
         });
 
-    [Fact]
-    public Task RefusesLockToNewProcess_WhenLeaderObjectWasDeleted() =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task RefusesLockToNewProcess_WhenLeaderObjectWasDeleted(bool renews) =>
         TestAsync(async () =>
         {
             var a = StartAgent("a");
@@ -79,10 +81,11 @@ public abstract class KubernetesContractTests : BackendContractTests
             var deletedAt = Instant.Now(Clock);
 
             var b = StartWithShortLease("b");
-            await WaitUntilAsync(async () =>
-                (await b.AcquireAsync(Deadline, Cancellation)).Outcome == LeaseOutcome.Held
-            );
+            await WaitUntilAsync(async () => (await RequestLockAsync()).Outcome == LeaseOutcome.Held);
             Assert.True(Instant.Now(Clock) >= deletedAt + ShortTtl);
+
+            Task<LeaseResult> RequestLockAsync() =>
+                renews ? b.RenewAsync(mayCreate: true, Deadline, Cancellation) : b.AcquireAsync(null, Deadline, Cancellation);
         });
 
     [Fact]
@@ -90,19 +93,19 @@ public abstract class KubernetesContractTests : BackendContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             var older = (await GetAsync(StateObject.Leader)).Annotations.ToJsonObject(
                 pair => pair.Key,
                 pair => pair.Value
             );
             await a.ReleaseAsync(Deadline, Cancellation);
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
 
             foreach (var change in (JsonObject[])[older, new() { [LeaseStamp.Annotation] = null }])
             {
                 await ReadFreshAsync(a);
                 await AnnotateAsync(await GetAsync(StateObject.Leader), change);
-                Assert.Equal(LeaseOutcome.NotHeld, (await a.AcquireAsync(Deadline, Cancellation)).Outcome);
+                Assert.Equal(LeaseOutcome.NotHeld, (await a.AcquireAsync(null, Deadline, Cancellation)).Outcome);
                 Assert.Equal(LeaseOutcome.Held, (await b.RenewAsync(mayCreate: false, Deadline, Cancellation)).Outcome);
             }
         });
@@ -113,7 +116,7 @@ public abstract class KubernetesContractTests : BackendContractTests
         {
             var a = StartAgent("a");
             await WriteAsync(a, DcsRecord.Config, "{}");
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await WriteAsync(a, DcsRecord.Sync, SyncRecord.Write(new("a"), quorum: 0, ["b"]));
             await a.ReleaseAsync(Deadline, Cancellation);
             await DeleteAsync(StateObject.Sync);
@@ -126,12 +129,12 @@ public abstract class KubernetesContractTests : BackendContractTests
         TestAsync(async () =>
         {
             var (a, b) = (StartWithShortLease("a"), StartAgent("b"));
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
             await a.WriteMemberAsync(PrimaryJson, Deadline, Cancellation);
             Assert.Equal("primary", (await GetAsync("pods", "a")).Labels["role"]);
             await ReadFreshAsync(b);
             await WaitForStateAsync(b, state => state.IsUnlocked);
-            await b.AcquireAsync(Deadline, Cancellation);
+            await b.AcquireAsync(null, Deadline, Cancellation);
 
             Assert.Empty((await ReadFreshAsync(StartAgent("n0"))).Members);
             await WaitUntilAsync(async () => !(await GetAsync("pods", "a")).Labels.ContainsKey("role"));
@@ -198,7 +201,7 @@ public abstract class KubernetesContractTests : BackendContractTests
                 await agent.JoinCheck!.FindReasonToWaitAsync(null, Cancellation),
                 StringComparison.Ordinal
             );
-            Assert.Equal(LeaseOutcome.NotHeld, (await agent.AcquireAsync(Deadline, Cancellation)).Outcome);
+            Assert.Equal(LeaseOutcome.NotHeld, (await agent.AcquireAsync(null, Deadline, Cancellation)).Outcome);
         });
 
     private protected abstract KubernetesOptions CreateOptions(string scope, string memberName);

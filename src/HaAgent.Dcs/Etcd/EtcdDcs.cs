@@ -160,7 +160,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
             );
     }
 
-    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.AcquireAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>

@@ -69,9 +69,6 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs
     public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
-    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.AcquireAsync(syncVersion: null, new(deadline, cancellationToken)));
-
     public Task<LeaseResult> AcquireAsync(
         DcsVersion? syncVersion,
         Instant deadline,

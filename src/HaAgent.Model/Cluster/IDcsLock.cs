@@ -15,18 +15,15 @@ public interface IDcsLock
     LeaseTerms LeaseTerms { get; }
 
     /// <summary>Acquires the leader lock if it is free. A lease is granted first if this agent has none.</summary>
-    /// <remarks>
-    /// If the response is lost, the leader key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
-    /// </remarks>
-    Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken);
-
-    /// <summary>Acquires the leader lock after an election.</summary>
     /// <param name="syncVersion">
     /// The version of <c>/sync</c> that the election has used. If the DCS cannot check the lock and write that key
     /// atomically, the key can still change after the lock has ended. The backend then refuses the acquisition.
+    /// Null accepts any version.
     /// </param>
-    Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
-        AcquireAsync(deadline, cancellationToken);
+    /// <remarks>
+    /// If the response is lost, the leader key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
+    /// </remarks>
+    Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes the leader key with this agent's lease, overwriting any holder. Used only after a bootstrap.

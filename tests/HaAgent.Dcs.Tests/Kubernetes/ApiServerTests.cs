@@ -20,7 +20,7 @@ public abstract class ApiServerTests(SharedApiServer server, bool usesEndpoints)
             await File.WriteAllTextAsync(file, "admin", Cancellation);
             _access = _access with { GetAuthorization = ApiAccess.FollowToken(new("token", file)) };
             var a = StartAgent("a");
-            await a.AcquireAsync(Deadline, Cancellation);
+            await a.AcquireAsync(null, Deadline, Cancellation);
 
             await File.WriteAllTextAsync(file, "expired", Cancellation);
             var renewal = a.RenewAsync(mayCreate: false, Deadline, Cancellation);

@@ -59,7 +59,7 @@ internal sealed class ConsulTestAgent : IAsyncDisposable
 
     public Task<DcsReading> ReadFreshAsync() => Dcs.ReadFreshAsync(Deadline, Cancellation);
 
-    public Task<LeaseResult> AcquireAsync() => Dcs.AcquireAsync(Deadline, Cancellation);
+    public Task<LeaseResult> AcquireAsync() => Dcs.AcquireAsync(null, Deadline, Cancellation);
 
     /// <summary>Acquires the lock, and fails the test if that is refused.</summary>
     public async Task<LeaseResult> LeadAsync()

@@ -98,7 +98,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
         return agent;
     }
 
-    public Task<LeaseResult> AcquireAsync() => Dcs.AcquireAsync(Deadline, Cancellation);
+    public Task<LeaseResult> AcquireAsync() => Dcs.AcquireAsync(null, Deadline, Cancellation);
 
     public Task<LeaseResult> RenewAsync(bool mayCreate = false) => Dcs.RenewAsync(mayCreate, Deadline, Cancellation);
 

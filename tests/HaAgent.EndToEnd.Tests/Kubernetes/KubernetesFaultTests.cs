@@ -120,6 +120,42 @@ public sealed class KubernetesFaultTests(KubernetesCluster cluster)
     }
 
     [Fact(Explicit = true)]
+    public async Task KeepsOneWriter_WhenRecordOfIsolatedLeaderIsLost()
+    {
+        const string IsolateLeader = """
+            old=$(leader)
+            ip link set "$(node_of $old)" down
+            kubectl delete pod $old --force
+            """;
+        const string AwaitFailover = "eventually has_leader_other_than $old; sleep 5; repair_cluster";
+        await using var release = new HelmRelease(cluster);
+        await release.StartAsync("{}");
+
+        await release.SurviveAsync(
+            "old record written back",
+            $"""
+            kubectl get endpoints db --output yaml | grep -v resourceVersion >record.yaml
+            ctl switchover --force --candidate "$(standby)"
+            eventually is_healthy
+            {IsolateLeader}
+            kubectl replace --filename record.yaml
+            {AwaitFailover}
+            """
+        );
+        await release.SurviveAsync(
+            "record deleted before an agent starts",
+            $"""
+            next=$(standby)
+            {IsolateLeader}
+            kubectl delete endpoints db
+            kubectl annotate endpoints db-config changed=later
+            kill_pod $next
+            {AwaitFailover}
+            """
+        );
+    }
+
+    [Fact(Explicit = true)]
     public async Task KeepsSynchronousCommits_WhenContainerIsFrozen()
     {
         await using var release = new HelmRelease(cluster);

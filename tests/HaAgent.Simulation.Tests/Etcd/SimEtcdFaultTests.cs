@@ -32,7 +32,7 @@ public sealed class SimEtcdFaultTests
             _fixture.Etcd.Faults.LoseNextReply("client", typeof(TxnRequest), breaksConnection);
             Assert.Equal(
                 LeaseOutcome.Held,
-                (await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
+                (await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
             );
             Assert.Equal([new("client", typeof(TxnRequest), WasApplied: true, breaksConnection)], lost);
             Assert.Equal(1, _fixture.World.Coverage["lost reply applied"]);
@@ -43,7 +43,7 @@ public sealed class SimEtcdFaultTests
     public void MeasuresLeaseFromTheRetry_WhenKeepAliveReplyIsDelayed() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             await _fixture.DelayAsync(TimeSpan.FromSeconds(2));
             _fixture.Etcd.Faults.DelayNextReply("client", typeof(LeaseKeepAliveRequest), TimeSpan.FromSeconds(4));
             var before = Instant.Now(_fixture.Clock);
@@ -60,7 +60,7 @@ public sealed class SimEtcdFaultTests
     public void SendsOnlyRenewals_WhenLeaderIsIdle() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             await _fixture.DelayAsync(TimeSpan.FromSeconds(5));
             await dcs.RenewAsync(mayCreate: false, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             var before = dcs.RoundTrips.Count;
@@ -81,7 +81,7 @@ public sealed class SimEtcdFaultTests
     public void SwitchesEndpointImmediately_WhenMemberIsKilled() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             for (var i = 0; i < 3; i++)
             {
                 _fixture.Etcd.Members[i].Kill();
@@ -103,7 +103,7 @@ public sealed class SimEtcdFaultTests
     public void Recovers_WhenQuorumReturns(bool isKilled) =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             foreach (var member in _fixture.Etcd.Members.Skip(1))
             {
                 if (isKilled)
@@ -144,7 +144,7 @@ public sealed class SimEtcdFaultTests
     public void RejectsOnlyPutsAndGrants_WhenOutOfSpace() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             _fixture.Etcd.RefusesWrites = true;
             Assert.Equal(
                 WriteOutcome.Denied,
@@ -174,7 +174,7 @@ public sealed class SimEtcdFaultTests
     public void DeletesAllKeys_WhenWiped(bool keepsClusterId) =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             var id = _fixture.Etcd.ClusterId;
             var wiped = new List<KeyChange>();
             _fixture.Etcd.KeyChanged += wiped.Add;
@@ -186,7 +186,7 @@ public sealed class SimEtcdFaultTests
             Assert.True(Assert.IsType<DcsReading.Available>(dcs.Latest).Cluster.IsUnlocked);
             Assert.Equal(
                 LeaseOutcome.Held,
-                (await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
+                (await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
             );
         });
 
@@ -197,7 +197,7 @@ public sealed class SimEtcdFaultTests
         RunWithClient(async dcs =>
         {
             const string Prefix = "/service/batman/";
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             var snapshot = _fixture.Etcd.Keyspace.TakeSnapshot();
             var key = _fixture.Etcd.Find(Prefix + "leader");
             await dcs.ReleaseAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
@@ -217,7 +217,7 @@ public sealed class SimEtcdFaultTests
     public void KeepsLease_DuringRollingRestart() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             _fixture.Etcd.Faults.RollingRestart(TimeSpan.FromSeconds(3));
             for (var i = 0; i < 6; i++)
             {
@@ -237,7 +237,7 @@ public sealed class SimEtcdFaultTests
         RunWithClient(async dcs =>
         {
             var session = dcs.RenewSessionAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
-            var acquired = await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            var acquired = await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             Assert.Equal((WriteOutcome.Written, LeaseOutcome.Held), (await session, acquired.Outcome));
             Assert.Equal(
                 acquired.LeaseId,
@@ -252,7 +252,7 @@ public sealed class SimEtcdFaultTests
         RunWithClient(
             async dcs =>
             {
-                await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+                await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
                 _fixture.Etcd.Faults.ExpireTokens();
                 Assert.Equal(
                     LeaseOutcome.Held,
@@ -286,7 +286,7 @@ public sealed class SimEtcdFaultTests
     public void LosesLock_WhenOperatorReplacesLeaderKey() =>
         RunWithClient(async dcs =>
         {
-            await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
+            await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
             Assert.True(_fixture.Etcd.Faults.Delete("/service/batman/leader"));
             Assert.True(_fixture.Etcd.Faults.Put("/service/batman/leader", "x"));
             await _fixture.DelayAsync(TimeSpan.FromSeconds(0.1));

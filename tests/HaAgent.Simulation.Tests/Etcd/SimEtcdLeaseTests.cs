@@ -176,7 +176,7 @@ public sealed class SimEtcdLeaseTests
             await using var dcs = fixture.StartClient("a", ShortTiming);
             Assert.Equal(
                 LeaseOutcome.Held,
-                (await dcs.AcquireAsync(fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
+                (await dcs.AcquireAsync(null, fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
             );
             Assert.Equal("a", fixture.Etcd.FindLeaderName("/service/batman"));
             Assert.True(fixture.Etcd.Faults.RevokeLeaseEarly("/service/batman/leader"));

@@ -33,9 +33,6 @@ internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         inner.ReadFreshAsync(deadline, cancellationToken);
 
-    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        ObserveLeaseRequestAsync(() => inner.AcquireAsync(deadline, cancellationToken));
-
     public Task<LeaseResult> AcquireAsync(
         DcsVersion? syncVersion,
         Instant deadline,

@@ -30,7 +30,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
-        WriteUnlessAsync(basis => mayCreate && basis.Lock.Holder is null ? null : CheckHolder(basis), call);
+        WriteUnlessAsync(basis => mayCreate && basis.Lock.Holder is null ? CheckLoss(basis) : CheckHolder(basis), call);
 
     public Task<LeaseResult> ReclaimAsync(DcsVersion expected, DcsCall call) =>
         WriteUnlessAsync(basis => basis.GetVersion(DcsRecord.Leader) == expected ? null : CheckHolder(basis), call);
@@ -55,7 +55,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
 
     private LeaseResult? CheckLoss(ObjectSnapshot basis) =>
         basis.IsInitialized && store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl
-            ? LeaseResult.NotHeld("the leader record was deleted less than ttl ago, so its holder may still rely on it")
+            ? LeaseResult.NotHeld("the leader record was deleted or reverted less than ttl ago, so it may still be held")
             : null;
 
     private static LeaseResult? CheckSync(ObjectSnapshot basis, DcsVersion? expected) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -8,7 +9,7 @@ namespace HaAgent.Dcs.Kubernetes.Options;
 /// <summary>The validated settings with which a process accesses the objects of one cluster.</summary>
 internal sealed class KubernetesOptions
 {
-    public const string SectionName = "kubernetes";
+    public const string SectionName = DcsSections.Kubernetes;
     public const string ProductName = "Kubernetes";
 
     /// <param name="memberName">The name of this member's Pod; empty for <c>haagentctl</c>.</param>

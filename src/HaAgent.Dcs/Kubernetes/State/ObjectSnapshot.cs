@@ -38,7 +38,10 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
     /// <summary>Rises when the API server's storage was restored, or <see cref="ClusterId"/> has changed.</summary>
     public long Epoch { get; private init; }
 
-    /// <summary>Reveals objects that were created again from a backup, although their versions have risen.</summary>
+    /// <summary>
+    /// A hash of the UID of the <c>config</c> object. A backup tool creates objects with old contents but higher
+    /// versions, so only the new UID shows the rollback.
+    /// </summary>
     public ulong ClusterId => unchecked((ulong)LeaseId.FromText(this[StateObject.Config].Metadata.Uid).Fingerprint);
 
     /// <summary>When a read can next prove that the lock or a member record has expired.</summary>
@@ -118,8 +121,8 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
     }
 
     /// <summary>
-    /// After a restore, both resources must be read again. If the restored Pods appeared later than the objects, their
-    /// change would look like a repair by the restored leader.
+    /// Discards the Pods and the objects after the API server's storage was restored, so that both are listed before
+    /// the next state is published. Otherwise the rollback of the Pods would be taken for a new write of the members.
     /// </summary>
     private ObjectSnapshot ForgetAll(long setEpoch)
     {
