@@ -25,7 +25,11 @@ public sealed record Observed(NodeView View) : NodeEvent;
 /// <param name="At">The current instant.</param>
 /// <param name="IsShutdownRequested">Whether SIGTERM or SIGINT has been received.</param>
 /// <param name="IsNameTaken">Whether another running agent uses this node's name.</param>
-public sealed record LoopWoken(Instant At, bool IsShutdownRequested, bool IsNameTaken) : NodeEvent;
+public sealed record LoopWoken(Instant At, bool IsShutdownRequested, bool IsNameTaken) : NodeEvent
+{
+    /// <summary>Whether only a timer between two ticks has ended the sleep, for example for a probe.</summary>
+    public bool IsRoutine { get; init; }
+}
 
 /// <summary>The agent has decided to exit, and will do so after stopping PostgreSQL.</summary>
 public sealed record ShutdownStarted : NodeEvent;

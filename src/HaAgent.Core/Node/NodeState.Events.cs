@@ -41,7 +41,7 @@ public sealed partial record NodeState
             ServerAdopted adopted => ApplyStartupReading(adopted.View with { State = this }, adopted.Deadline),
             LoopWoken woken => this with
             {
-                Leadership = Leadership.WithEarlyRenewal(woken.At),
+                Leadership = woken.IsRoutine ? Leadership : Leadership.WithEarlyRenewal(woken.At),
                 IsShutdownRequested = IsShutdownRequested || woken.IsShutdownRequested,
                 IsNameTaken = woken.IsNameTaken,
             },

@@ -277,7 +277,12 @@ public sealed class HaLoop : IDisposable
             ScheduleNextTick(now);
         }
 
-        _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _isNameTaken)));
+        _node.Apply(
+            new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _isNameTaken))
+            {
+                IsRoutine = !isTick && now >= _plannedWakeUp,
+            }
+        );
         CheckMargins(now);
         var until = _cycle.Run(isTick, _nextTick);
         UpdateGuard();

@@ -83,8 +83,8 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Makes the next renewal due now if the last one is at least <see cref="EarlyRenewalAge"/> old. Called whenever
-    /// the loop wakes, so that the leader's other DCS writes closely follow a renewal.
+    /// Makes the next renewal due now if the last one is at least <see cref="EarlyRenewalAge"/> old. Called at each
+    /// tick and after each change, so that the leader's other DCS writes closely follow a renewal.
     /// </summary>
     /// <remarks>
     /// There is no early renewal after an unconfirmed renewal. Each failed attempt wakes the loop, so an early renewal
