@@ -60,7 +60,9 @@ internal sealed class FileWatch : IDisposable
     public void Dispose()
     {
         _registration.Dispose();
-        _descriptor.Dispose();
+
+        // The kernel takes several milliseconds to close an inotify descriptor, and clients may be waiting.
+        _ = Task.Run(_descriptor.Dispose);
     }
 
     private unsafe void OnEvent()

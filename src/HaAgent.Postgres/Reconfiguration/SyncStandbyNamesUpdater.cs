@@ -27,13 +27,19 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
             logOnlyFailure: true,
             async () =>
             {
-                if (!context.SyncStandbyNames.TrySetAndWrite(names, context.Files.GetConfPath(context.Configuration)))
+                if (
+                    !context.SyncStandbyNames.TrySetAndWrite(
+                        names,
+                        context.Files.GetConfPath(context.Configuration),
+                        out var hasChanged
+                    )
+                )
                 {
                     return "the agent has not generated the server's configuration file yet";
                 }
 
                 overrideError = HandleAlterSystemOverride(names);
-                return overrideError is null ? await ReloadAsync(names, cancellationToken) : null;
+                return overrideError is null ? await ReloadAsync(names, hasChanged, cancellationToken) : null;
             }
         );
         return overrideError is null ? result : StepResult.Failed(overrideError, result.Duration);
@@ -67,10 +73,10 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         return problem;
     }
 
-    private async Task<string?> ReloadAsync(string names, CancellationToken cancellationToken)
+    private async Task<string?> ReloadAsync(string names, bool hasFileChanged, CancellationToken cancellationToken)
     {
         var previousNames = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
-        if (!await context.PgCtl.ReloadAsync())
+        if ((hasFileChanged || previousNames != names) && !await context.PgCtl.ReloadAsync())
         {
             return "PostgreSQL is not running";
         }
@@ -115,10 +121,15 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     /// </summary>
     private async Task TriggerStandbyRepliesAsync(CancellationToken cancellationToken)
     {
-        await using var session = await context.ConnectAsync(ApplyTimeout, cancellationToken);
-        await session.ExecuteAsync(PostgresQueries.CommitLocally);
-        await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
+        await FlushAsync();
         await Task.Delay(SyncSettings.ReloadPropagationDelay, context.Clock, cancellationToken);
-        await session.ExecuteAsync(PostgresQueries.FlushCommitRecord);
+        await FlushAsync();
+
+        Task FlushAsync() =>
+            context.Sessions.RunAsync(
+                session => session.QueryAsync(PostgresQueries.FlushCommitRecord),
+                ApplyTimeout,
+                cancellationToken
+            );
     }
 }

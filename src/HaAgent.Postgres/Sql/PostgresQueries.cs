@@ -183,13 +183,12 @@ internal static class PostgresQueries
                          AND pg_current_wal_insert_lsn() >= ($1::text)::pg_lsn END
         """;
 
-    public const string CommitLocally = "SET synchronous_commit = local";
-
     /// <summary>
     /// Writes and flushes a commit record without changing any data. The restore point is needed because a transaction
     /// that wrote no other WAL commits asynchronously, and is flushed up to <c>wal_writer_delay</c> later.
     /// </summary>
-    public const string FlushCommitRecord = "SELECT txid_current(), pg_create_restore_point('haagent')::text";
+    public const string FlushCommitRecord =
+        "SELECT set_config('synchronous_commit', 'local', true), txid_current(), pg_create_restore_point('haagent')::text";
 
     public const string CurrentSetting = "SELECT current_setting($1::text)";
 

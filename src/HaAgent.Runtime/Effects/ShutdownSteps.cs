@@ -35,10 +35,10 @@ internal sealed class ShutdownSteps(
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// If a checkpoint before a handover takes longer than this, a second checkpoint follows, so that the shutdown has
-    /// little left to write.
+    /// Before a shutdown, checkpoints are repeated until one is this short or they stop getting much shorter. The
+    /// shutdown has to write what clients have changed during the last one.
     /// </summary>
-    private static readonly TimeSpan SecondCheckpointThreshold = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShortCheckpoint = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
     /// After <c>primary_stop_timeout</c> has expired, how much longer a handover waits for the shutdown checkpoint.
@@ -145,10 +145,12 @@ internal sealed class ShutdownSteps(
     {
         setPhase("checkpoint");
         var checkpoint = await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
-        if (checkpoint.Succeeded && checkpoint.Duration > SecondCheckpointThreshold)
+        var previous = TimeSpan.MaxValue;
+        while (checkpoint.Succeeded && checkpoint.Duration > ShortCheckpoint && checkpoint.Duration < previous / 2)
         {
-            setPhase("second checkpoint");
-            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+            setPhase("another checkpoint");
+            previous = checkpoint.Duration;
+            checkpoint = await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         }
     }
 
@@ -236,8 +238,7 @@ internal sealed class ShutdownSteps(
     {
         if (stop.Checkpoint)
         {
-            setPhase("checkpoint");
-            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+            await RunCheckpointsAsync(cancellationToken);
             if (await PausePoolersAsync(isAgentExiting: false, cancellationToken) is { } abort)
             {
                 return abort;
@@ -285,8 +286,7 @@ internal sealed class ShutdownSteps(
 
     public async Task<JobResult> StopForDemotionAsync(CancellationToken cancellationToken)
     {
-        setPhase("checkpoint");
-        await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+        await RunCheckpointsAsync(cancellationToken);
         await RunBeforeStopAsync(cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.Rules.WriteFaults;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
@@ -50,7 +51,7 @@ internal static class HousekeepingPlanner
         {
             try
             {
-                if (getIfDue(view, identity) is { } task && !WouldHang(view, task))
+                if (getIfDue(view, identity) is { } task && !WouldHang(view, task) && !WouldDelayCommits(view, task))
                 {
                     tasks.Add(task);
                 }
@@ -71,6 +72,16 @@ internal static class HousekeepingPlanner
     private static bool WouldHang(NodeView view, HousekeepingTask task) =>
         task is HousekeepingTask.ApplyConfiguration or HousekeepingTask.ChangeSlots or HousekeepingTask.ResumeReplay
         && view.State.WriteHealth.Fault.IsHang();
+
+    /// <summary>
+    /// Returns whether the task would compete with the choice of the first standby, for the configuration file or for
+    /// the disk. A standby that has not connected yet may need the primary's <c>pg_hba.conf</c>.
+    /// </summary>
+    private static bool WouldDelayCommits(NodeView view, HousekeepingTask task) =>
+        (
+            task is HousekeepingTask.Checkpoint
+            || (task is HousekeepingTask.ApplyConfiguration && view.Sql() is { WalSenders: [_, ..] })
+        ) && SyncPolicy.IsAwaitingFirstStandby(view);
 
     private static HousekeepingTask.DeleteVoluntaryFailover? GetVoluntaryFailoverDeletionIfDue(NodeView view) =>
         view.HoldsLock() && view.State.LastVoluntaryFailover is { } last && !StepDownPolicy.IsTooSoon(view)

@@ -177,7 +177,10 @@ public sealed record NodeStatus
 
     public LoopStatistics Statistics { get; init; } = LoopStatistics.None;
 
-    /// <summary>The view on which the last decision was based. Only <c>GET /why</c> reads it.</summary>
+    /// <summary>Whether the primary has written its shutdown checkpoint for a handover, but has not exited.</summary>
+    public bool IsExitingForHandover => View?.IsExitingForHandover() == true;
+
+    /// <summary>The view on which the last decision was based.</summary>
     public NodeView? View { get; init; }
 
     /// <summary>The server from which this member should stream; null if there is none.</summary>

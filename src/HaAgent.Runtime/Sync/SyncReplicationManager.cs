@@ -90,7 +90,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
         // after this step ended.
         loop.Node.ApplyAndWake(new SyncStepEnded(isSyncKeyWritten, Instant.Now(loop.Clock)));
         postgres.RequestProbe();
-        if (isSyncKeyWritten)
+        if (isSyncKeyWritten || SyncPolicy.IsAwaitingFirstStandby(view))
         {
             // Commits may be waiting for the next step, but a probe that finds no change does not wake the loop.
             await loop.Faults.RunAsync("a probe of PostgreSQL", () =>

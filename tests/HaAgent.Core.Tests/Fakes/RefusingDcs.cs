@@ -44,8 +44,11 @@ internal sealed class RefusingDcs(bool isUnavailable) : IDcs
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         Task.FromResult(Latest);
 
-    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
-        RenewAsync(mayCreate: true, deadline, cancellationToken);
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => RenewAsync(mayCreate: true, deadline, cancellationToken);
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         RenewAsync(mayCreate: true, deadline, cancellationToken);

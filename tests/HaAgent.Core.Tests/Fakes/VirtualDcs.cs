@@ -104,7 +104,11 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
             LeaseResult.Unknown("no answer")
         );
 
-    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) =>
         SendLeaseRequestAsync(
             () => GetLockHolder().IsNone ? AttachLeaderKey() : LeaseResult.NotHeld("held by another"),
             deadline,

@@ -171,6 +171,22 @@ public class SynchronousPrimaryTests
     }
 
     [Fact]
+    public void ReplacesFormerLeaderInTwoSteps_AfterPreparingThePromotion()
+    {
+        var node = new SynchronousNode(
+            new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null),
+            isPrimary: false
+        );
+        Assert.Equal("names 'b'", node.WithSyncKey(1, "b", 0, "a").Probe(SyncStandbyNamesSyntax.Placeholder));
+        Assert.Equal("nothing", node.Probe("b"));
+
+        node.Promote();
+
+        Assert.Equal("/sync 0 of []", node.Probe("b", ("c", 0)));
+        Assert.Equal("names 'c'", node.WithSyncKey(2, "a").Probe("b", ("c", 0)));
+    }
+
+    [Fact]
     public void SetsPlaceholderOnStandby()
     {
         var standby = new SynchronousNode(

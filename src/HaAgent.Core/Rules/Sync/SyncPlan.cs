@@ -118,8 +118,9 @@ public static class SyncPlan
 
         if (!state.IsLeaderInSyncKey)
         {
-            // After a promotion, keep the voters and record the new leader.
-            return new SyncStep.WriteElectionQuorum(state.Election);
+            // After a promotion, record the new leader first. Every write does that, including one that is due.
+            return GetNextStep(state with { IsLeaderInSyncKey = true }) as SyncStep.WriteElectionQuorum
+                ?? new(state.Election);
         }
 
         if (state.Selected.IsEmpty && state.IsStrict)

@@ -19,6 +19,8 @@ internal static class SyncPolicy
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan FirstStandbyProbeInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan FirstStandbyTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The longest time after a change for which the server is probed at the fast interval.</summary>
     private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
@@ -101,8 +103,15 @@ internal static class SyncPolicy
                 : null;
         }
 
+        // A candidate loads the value for its promotion while the primary still serves.
+        var isCandidate = view.HasOtherLeader() && !view.IsPaused() && view.Cluster!.Sync.Lists(view.Self);
+        if (isCandidate && GetInitialStandbyNames(view) is [_, ..] names && names != sql.SynchronousStandbyNames)
+        {
+            return new SyncChange.SetStandbyNames(names);
+        }
+
         // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty
-        // synchronous_standby_names. So give the standby a placeholder value in advance.
+        // synchronous_standby_names. So give any other standby a placeholder value in advance.
         return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
             ? new SyncChange.SetStandbyNames(SyncStandbyNamesSyntax.Placeholder)
             : null;
@@ -193,9 +202,18 @@ internal static class SyncPolicy
     /// </summary>
     /// <remarks>
     /// After synchronous mode is turned on, the result is false until the checkpointer has reloaded the configuration.
+    /// It is also false during a step, which could overwrite the value that the promotion sets.
     /// </remarks>
     public static bool IsReadyForSyncCommits(NodeView view) =>
-        view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view));
+        !(view.Settings.Sync.IsOn && view.State.Replication.IsStepInProgress)
+        && (view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view)));
+
+    /// <summary>Returns whether the server was just promoted, and its commits wait for a standby to connect.</summary>
+    public static bool IsAwaitingFirstStandby(NodeView view) =>
+        view.At < view.State.Server.PromotedAt + FirstStandbyTimeout
+        && view.Settings.Sync.IsOn
+        && view.Sql() is { InRecovery: false, SynchronousStandbyNames.Length: > 0 } sql
+        && !view.State.Replication.ParsedNames.Names.Any(SyncCandidates.GetConfirmedLsns(sql).ContainsKey);
 
     /// <summary>
     /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
@@ -214,6 +232,11 @@ internal static class SyncPolicy
         if (sql.InRecovery)
         {
             return IsReadyForSyncCommits(view) ? null : FastProbeInterval;
+        }
+
+        if (IsAwaitingFirstStandby(view))
+        {
+            return FirstStandbyProbeInterval;
         }
 
         var isSettling =

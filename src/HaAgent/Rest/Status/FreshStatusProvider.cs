@@ -79,6 +79,13 @@ internal sealed class FreshStatusProvider
 
     private async Task<byte[]?> ProbeAndRenderAsync()
     {
+        // The election waits for this response. An exiting postmaster would leave the probe unanswered for as long as
+        // it takes to free its shared memory.
+        if (_statusCache.Status is { IsExitingForHandover: true })
+        {
+            return _statusCache.RenderForPeer(freshReading: null);
+        }
+
         var requestedAt = _statusCache.Now;
         var reading = await _postgres.ProbeAsync(requestedAt + ProbeTimeout, _stoppingToken);
 
