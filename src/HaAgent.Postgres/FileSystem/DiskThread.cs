@@ -4,7 +4,7 @@ namespace HaAgent.Postgres.FileSystem;
 /// <remarks>
 /// If the disk hangs, only this thread hangs. Each caller gets a <see cref="TimeoutException"/> after its own timeout.
 /// </remarks>
-internal sealed class DiskThread : IDisposable
+public sealed class DiskThread : IDisposable
 {
     private const int MaxQueueLength = 64;
 

@@ -1,3 +1,6 @@
+using System.Collections.Concurrent;
+using HaAgent.Postgres.FileSystem;
+
 namespace HaAgent.Checks;
 
 /// <summary>Runs a measurement that can block on a disk. Calls must not overlap.</summary>
@@ -10,6 +13,9 @@ internal sealed class BlockingProbe<T>(TimeProvider clock)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(7);
 
+    /// <summary>Starting a thread takes more CPU time than most measurements do.</summary>
+    private static readonly ConcurrentStack<DiskThread> IdleThreads = [];
+
     private Task<T>? _running;
 
     /// <summary>Returns the result, or an error if the measurement throws or takes more than seven seconds.</summary>
@@ -20,12 +26,18 @@ internal sealed class BlockingProbe<T>(TimeProvider clock)
             return (null, "an earlier attempt still hangs, probably on a disk");
         }
 
-        _running = Task
-            .Factory.StartNew(measure, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-            .Unwrap();
+        _running = StartAsync(measure);
         await ((Task)_running).WaitAsync(Timeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return _running.IsCompletedSuccessfully
             ? (await _running, null)
             : (null, _running.Exception?.InnerException?.Message ?? "there was no result within 7 s; a disk may hang");
+    }
+
+    private static async Task<T> StartAsync(Func<Task<T>> measure)
+    {
+        var thread = IdleThreads.TryPop(out var idle) ? idle : new(TimeProvider.System);
+        var started = await thread.RunAsync(async () => await measure(), System.Threading.Timeout.InfiniteTimeSpan);
+        IdleThreads.Push(thread);
+        return await started;
     }
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Features;
 using HaAgent.Model.Cluster;
@@ -31,7 +33,7 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
             try
             {
                 var hasNewFinding = _previous.Count > agent.Status.CheckFindings.Count;
-                await Task.Delay(hasNewFinding ? ConfirmationDelay : Interval, agent.Clock, stoppingToken);
+                await Task.Delay(hasNewFinding ? ConfirmationDelay : GetTimeToNextRound(), agent.Clock, stoppingToken);
                 await PublishAsync(stoppingToken);
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
@@ -43,6 +45,21 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
                 LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
             }
         }
+    }
+
+    /// <summary>
+    /// The members of a cluster use the same moment, so that the leader's poll finds their checks already done.
+    /// Different clusters use different moments.
+    /// </summary>
+    private TimeSpan GetTimeToNextRound()
+    {
+        var offset = TimeSpan.FromMilliseconds(
+            BitConverter.ToUInt16(SHA256.HashData(Encoding.UTF8.GetBytes(agent.Identity.Scope)))
+        );
+        var delay = Interval - TimeSpan.FromTicks((agent.Clock.GetUtcNow() + offset).Ticks % Interval.Ticks);
+
+        // A timer can fire slightly early.
+        return delay < Interval / 10 ? delay + Interval : delay;
     }
 
     private async Task PublishAsync(CancellationToken cancellationToken)
