@@ -128,11 +128,11 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     public async Task<IReadOnlyList<string>> GetConnectingDatabasesAsync(CancellationToken cancellationToken) =>
         [.. (await GetPoolsAsync(cancellationToken)).Where(pool => pool.IsConnecting).Select(pool => pool.Database)];
 
-    /// <summary>Returns the databases in which a client still uses a server connection from before a reload.</summary>
+    /// <summary>Returns the databases that still use or test a server connection from before a reload.</summary>
     public async Task<IReadOnlyList<string>> GetObsoleteDatabasesAsync(CancellationToken cancellationToken) =>
         [
             .. (await ShowAsync("SERVERS", cancellationToken))
-                .Where(row => row("close_needed") == "1" && row("state") == "active")
+                .Where(IsObsolete)
                 .Select(row => row("database"))
                 .Distinct(),
         ];
@@ -161,14 +161,45 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             .ToDictionary(row => row("key"), row => row("value"));
 
     /// <summary>
-    /// Pauses a database, and returns without waiting for its transactions. Succeeds if the whole pooler is paused.
+    /// Pauses databases, and returns without waiting for their transactions. Succeeds if the whole pooler is paused.
     /// </summary>
-    public Task BeginPauseAsync(string database, CancellationToken cancellationToken) =>
-        ExecuteAsync([$"PAUSE {PostgresQueries.QuoteIdentifier(database)}"], ["already"], cancellationToken);
+    public Task BeginPauseAsync(IEnumerable<string> databases, CancellationToken cancellationToken) =>
+        ExecuteAsync(ForEach("PAUSE", databases), ["already"], cancellationToken);
 
-    /// <summary>Resumes a database. Succeeds if the database is not paused or does not exist.</summary>
-    public Task ResumeAsync(string database, CancellationToken cancellationToken) =>
-        ExecuteAsync([$"RESUME {PostgresQueries.QuoteIdentifier(database)}"], HarmlessResumeErrors, cancellationToken);
+    /// <summary>Resumes databases. Succeeds if one is not paused or does not exist.</summary>
+    public Task ResumeAsync(IEnumerable<string> databases, CancellationToken cancellationToken) =>
+        ExecuteAsync(ForEach("RESUME", databases), HarmlessResumeErrors, cancellationToken);
+
+    /// <summary>Makes the pools with waiting clients repeat a failed server login now.</summary>
+    /// <remarks>Until a login succeeds, PgBouncer disconnects each client that begins a transaction.</remarks>
+    public async Task RetryServerLoginsAsync()
+    {
+        var configured = (await GetSettingsAsync(CancellationToken.None))["server_login_retry"];
+        await ExecuteAsync(["SET server_login_retry = 0"], [], CancellationToken.None);
+        await ExecuteAsync([$"SET server_login_retry = '{configured}'"], [], CancellationToken.None);
+    }
+
+    /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
+    /// <returns>False if nothing was done, because PgBouncer is older than 1.24 or a connection has no client.</returns>
+    public async Task<bool> TryDisconnectObsoleteAsync(string database, CancellationToken cancellationToken)
+    {
+        string[] ids =
+        [
+            .. from server in await ShowAsync("SERVERS", cancellationToken)
+            join client in await ShowAsync("CLIENTS", cancellationToken)
+                on (server("ptr"), server("link")) equals (client("link"), client("ptr"))
+                into clients
+            where server("database") == database && IsObsolete(server)
+            select clients.FirstOrDefault()?.Invoke("id") ?? "",
+        ];
+        if (ids.Contains(""))
+        {
+            return false;
+        }
+
+        await ExecuteAsync([.. ids.Select(id => $"KILL_CLIENT {id}")], ["not found"], cancellationToken);
+        return true;
+    }
 
     /// <summary>Closes all client and server connections of a database that is not paused.</summary>
     /// <returns>False if nothing was done, because the database is forwarding a cancel request.</returns>
@@ -200,11 +231,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     /// <c>server_login_retry</c>. It handles no login between commands that arrive in one write.
     /// </remarks>
     public Task ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken) =>
-        ExecuteAsync(
-            ["RELOAD", .. resumedDatabases.Select(database => $"RESUME {PostgresQueries.QuoteIdentifier(database)}")],
-            HarmlessResumeErrors,
-            cancellationToken
-        );
+        ExecuteAsync(["RELOAD", .. ForEach("RESUME", resumedDatabases)], HarmlessResumeErrors, cancellationToken);
 
     /// <summary>Closes the connection. A later command opens a new one.</summary>
     public async ValueTask DisposeAsync()
@@ -215,6 +242,12 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             await session.DisposeAsync();
         }
     }
+
+    private static bool IsObsolete(Func<string, string> server) =>
+        server("close_needed") == "1" && server("state") is "active" or "tested";
+
+    private static string[] ForEach(string command, IEnumerable<string> databases) =>
+        [.. databases.Select(database => $"{command} {PostgresQueries.QuoteIdentifier(database)}")];
 
     private static int ToInteger(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;

@@ -147,8 +147,10 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
     private async Task<bool> StartsBackendsAsync(int pid, Instant deadline)
     {
         // A backend sets its title after it has logged the connection, which blocks if the log is not being read.
-        var newestTitle = ProcScan.GetTitle(ProcFs.ListChildren(pid).LastOrDefault());
-        if ((ProcScan.IsWaitingForEvents(pid) || ProcScan.IsRunnable(pid)) && newestTitle != ProcScan.GetTitle(pid))
+        // Between the two, it waits for the client's startup message.
+        var newest = ProcFs.ListChildren(pid).LastOrDefault();
+        var hasStarted = ProcScan.IsWaitingForEvents(newest) || ProcScan.GetTitle(newest) != ProcScan.GetTitle(pid);
+        if ((ProcScan.IsWaitingForEvents(pid) || ProcScan.IsRunnable(pid)) && hasStarted)
         {
             return true;
         }

@@ -60,6 +60,11 @@ public class FollowLeaderTests : PoolerTestBase
         await client;
 
         await AssertFailoverFreesThePoolAsync(leader, pooler);
+        if ((await pooler.RunAsync("SHOW CLIENTS"))[0].ContainsKey("id"))
+        {
+            await ExecuteAsync(idleClient, "SELECT 'PgBouncer 1.24 keeps its idle clients'");
+        }
+
         follower.Send(Signal.Terminate);
         Assert.Equal(0, await follower.WaitForExitAsync(LongTimeout));
     }

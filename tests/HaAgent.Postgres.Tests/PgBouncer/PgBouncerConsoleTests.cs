@@ -30,11 +30,11 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await using var console = Connect(address, []);
         await using var intruder = Connect(address, new() { ["password"] = "wrong" });
 
-        await console.BeginPauseAsync(Database, Token);
+        await console.BeginPauseAsync([Database], Token);
         var paused = await console.GetDatabasesAsync(Token);
-        await console.ResumeAsync(Database, Token);
-        await console.ResumeAsync(Database, Token);
-        await console.ResumeAsync("no \"such\" database", Token);
+        await console.ResumeAsync([Database], Token);
+        await console.ResumeAsync([Database], Token);
+        await console.ResumeAsync(["no \"such\" database"], Token);
         var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync([], Token));
 
         Assert.Equal(
@@ -78,8 +78,8 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
         await pooler.RunAsync("PAUSE");
 
-        await console.BeginPauseAsync(Database, Token);
-        await console.ResumeAsync(Database, Token);
+        await console.BeginPauseAsync([Database], Token);
+        await console.ResumeAsync([Database], Token);
         Assert.True(await console.TryDisconnectAsync(Database, Token));
 
         // This command fails unless the pooler is still paused.

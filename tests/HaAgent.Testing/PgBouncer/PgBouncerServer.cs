@@ -15,6 +15,9 @@ public sealed class PgBouncerServer : IAsyncDisposable
     /// <summary>The entry that follows the leader. It connects to the database <c>postgres</c>.</summary>
     public const string Database = "app";
 
+    /// <summary>The recommended settings with which the kernel closes the connections to a lost host.</summary>
+    public const string TcpTimeouts = "tcp_user_timeout = 5000\ntcp_keepidle = 2\ntcp_keepintvl = 1";
+
     public const string AdminUser = "haagent";
     public const string AdminPassword = "pooler secret: 100%";
 
@@ -35,7 +38,7 @@ public sealed class PgBouncerServer : IAsyncDisposable
 
     public ChildProcess Process => _process ?? throw new InvalidOperationException("PgBouncer has not been started.");
 
-    private string ConfigurationFile => Path.Join(_directory, "pgbouncer.ini");
+    public string ConfigurationFile => Path.Join(_directory, "pgbouncer.ini");
 
     /// <summary>Writes the files, starts PgBouncer and waits until its admin console responds.</summary>
     /// <param name="directory">The directory for all files, which is created.</param>
@@ -113,6 +116,22 @@ public sealed class PgBouncerServer : IAsyncDisposable
         var overrides = node.Configuration.LocalOverrides.DeepClone().AsObject();
         (overrides["haagent"] ??= new JsonObject())["pgbouncer"] = section.DeepClone();
         node.WriteConfiguration(node.Configuration with { LocalOverrides = overrides });
+    }
+
+    /// <summary>Starts <c>haagent --follow-leader</c> for this pooler.</summary>
+    /// <param name="program">Null for the build under test.</param>
+    public ChildProcess StartFollower(TestCluster cluster, string? program = null)
+    {
+        var (file, document) = (
+            Path.Join(_directory, "follower.yml"),
+            cluster.Nodes[0].Configuration.DcsSection.DeepClone()
+        );
+        document["scope"] = cluster.Scope;
+        document["haagent"] = new JsonObject { ["pgbouncer"] = BuildSection(this, [this]) };
+        WriteFile(file, document.ToJsonString());
+        return ChildProcess.Start(
+            new(program ?? AgentBinaries.Agent, ["--follow-leader", file]) { LogFile = file + ".log" }
+        );
     }
 
     /// <summary>Starts the process, for example after it was killed.</summary>

@@ -28,6 +28,27 @@ internal static partial class PgBouncerLog
     )]
     public static partial void Disconnected(ILogger logger, string database);
 
+    [LoggerMessage(
+        EventId = 7004,
+        Level = LogLevel.Warning,
+        Message = "Disconnected those clients of the database {Database} from PgBouncer that still waited for the former leader"
+    )]
+    public static partial void DisconnectedObsolete(ILogger logger, string database);
+
+    [LoggerMessage(
+        EventId = 7005,
+        Level = LogLevel.Warning,
+        Message = "Paused PgBouncer at {Pooler}, because the server at {Server} is down"
+    )]
+    public static partial void PausedForOutage(ILogger logger, PoolerAddress pooler, PoolerAddress server);
+
+    [LoggerMessage(
+        EventId = 7006,
+        Level = LogLevel.Information,
+        Message = "Resumed PgBouncer at {Pooler}, which was paused because its server was down"
+    )]
+    public static partial void ResumedAfterOutage(ILogger logger, PoolerAddress pooler);
+
     [LoggerMessage(EventId = 7010, Level = LogLevel.Information, Message = "Pausing PgBouncer at {Poolers}")]
     public static partial void Pausing(ILogger logger, string poolers);
 

@@ -216,7 +216,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
 
         await (repointer?.DisposeAsync() ?? ValueTask.CompletedTask);
         return options?.Address is { } address
-            ? new PoolerRepointer(_context, options, address) { Target = repointer?.Target }
+            ? new PoolerRepointer(_context, options, address, Wake) { Target = repointer?.Target }
             : null;
     }
 

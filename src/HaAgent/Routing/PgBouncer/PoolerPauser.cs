@@ -280,9 +280,9 @@ internal sealed class PoolerPauser(
 
             // An agent that was frozen must not pause a pooler after another member has resumed it.
             var expiresAt = deadline - DrainTimeout + _limit;
-            foreach (var name in names.TakeWhile(_ => context.Now < expiresAt))
+            if (context.Now < expiresAt)
             {
-                await console.BeginPauseAsync(name, cancellationToken);
+                await console.BeginPauseAsync(names, cancellationToken);
             }
 
             return await WaitForTransactionsAsync(console, names, deadline, cancellationToken);

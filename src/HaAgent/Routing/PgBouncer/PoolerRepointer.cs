@@ -8,14 +8,23 @@ using HaAgent.Postgres.PgBouncer;
 namespace HaAgent.Routing.PgBouncer;
 
 /// <summary>Probes the pooler on this host, and keeps it pointed to the leader. Not thread-safe.</summary>
-internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions options, PoolerAddress address)
-    : IAsyncDisposable
+/// <param name="wake">Requests a call of <see cref="UpdateAsync"/>.</param>
+internal sealed class PoolerRepointer(
+    PoolerContext context,
+    PgBouncerOptions options,
+    PoolerAddress address,
+    Action wake
+) : IAsyncDisposable
 {
     /// <summary>How often a reload is repeated while it has no effect.</summary>
     private static readonly TimeSpan ReloadRetryInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a pool may stay occupied while the kernel is about to close its connections.</summary>
+    private static readonly TimeSpan TcpTimeoutGrace = TimeSpan.FromSeconds(5);
+
     private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
     private Instant _mayReloadAt;
+    private Instant _repointedAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
     private PoolerTarget? _applied;
@@ -31,6 +40,8 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     /// <summary>The pooler's <c>logfile</c>, which is read again after each failure; null if it is unknown.</summary>
     public string? LogFile { get; private set; }
+
+    private OutagePause Outage => field ??= new(context, options, _console, wake);
 
     /// <summary>
     /// Corrects the database file and reloads the pooler if necessary, and returns the pooler's state.
@@ -51,6 +62,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
                 problem = await ApplyAsync(target, entries, databases, cancellationToken);
             }
 
+            await Outage.ResumeIfDueAsync(cancellationToken);
             if (LogFile is null || Problem is not null)
             {
                 LogFile = (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("logfile", "");
@@ -71,7 +83,11 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         }
     }
 
-    public ValueTask DisposeAsync() => _console.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await Outage.DisposeAsync();
+        await _console.DisposeAsync();
+    }
 
     private PoolerCheck CreateCheck() => new(context.GetListedAddress(address, options), options);
 
@@ -103,13 +119,24 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         CancellationToken cancellationToken
     )
     {
+        if (options.PausesPoolers)
+        {
+            await Outage.PauseIfDownAsync(target.Server, databases, cancellationToken);
+        }
+
         // The console does not show the fallback entry, and an earlier process may have died before its reload.
         var isFallbackUnverified = _applied is null && entries.Contains(PgBouncerDatabasesFile.Fallback);
         var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
         if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
         {
             var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
-            await _console.ReloadAsync(resumed, cancellationToken);
+            var afterOutage = Outage.DueDatabases;
+            await _console.ReloadAsync(resumed.Union(afterOutage), cancellationToken);
+            if (afterOutage is not [])
+            {
+                await Outage.FinishAsync();
+            }
+
             (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
             databases = await _console.GetDatabasesAsync(cancellationToken);
         }
@@ -124,7 +151,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         if (_applied != target)
         {
             _mayUseFormerLeader |= _applied is not null && _applied.Name != target.Name;
-            _applied = target;
+            (_applied, _repointedAt) = (target, context.Now);
             PgBouncerLog.Repointed(context.Logger, address, target.Name, target.Server);
         }
 
@@ -182,7 +209,14 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         var isComplete = true;
         foreach (var name in following.Intersect(await _console.GetObsoleteDatabasesAsync(cancellationToken)))
         {
-            if (await _console.TryDisconnectAsync(name, cancellationToken))
+            if (await _console.TryDisconnectObsoleteAsync(name, cancellationToken))
+            {
+                PgBouncerLog.DisconnectedObsolete(context.Logger, name);
+            }
+            else if (
+                !await MayTimeOutSoonAsync(cancellationToken)
+                && await _console.TryDisconnectAsync(name, cancellationToken)
+            )
             {
                 PgBouncerLog.Disconnected(context.Logger, name);
             }
@@ -194,6 +228,10 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
         return isComplete;
     }
+
+    private async Task<bool> MayTimeOutSoonAsync(CancellationToken cancellationToken) =>
+        context.Now < _repointedAt + TcpTimeoutGrace
+        && (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("tcp_user_timeout", "0") != "0";
 
     private static string? FindOutdatedEntry(
         PoolerTarget target,

@@ -219,11 +219,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
     {
         try
         {
-            foreach (var database in pooler.Databases)
-            {
-                await console.ResumeAsync(database, stopping);
-            }
-
+            await console.ResumeAsync(pooler.Databases, stopping);
             var seconds = (context.Now - attempt.StartedAt).TotalSeconds;
             PgBouncerLog.Resumed(context.Logger, pooler.Address, attempt.Pause.Leader, seconds);
             return null;
