@@ -57,7 +57,13 @@ public abstract class BackendContractTests : DcsContractTests
                 [(Scope, "leader", true), (otherScope, "", false)],
                 listing
                     .Clusters.Where(cluster => cluster.Name.StartsWith(Scope, StringComparison.Ordinal))
-                    .Select(cluster => (cluster.Name, string.Join(',', cluster.Members), cluster.HasLeader))
+                    .Select(cluster =>
+                        (
+                            cluster.Name,
+                            string.Join(',', cluster.State.Members.Select(found => found.Name)),
+                            cluster.State.LeaderMember is not null
+                        )
+                    )
             );
         });
 

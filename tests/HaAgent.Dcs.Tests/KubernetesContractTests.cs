@@ -85,7 +85,9 @@ public abstract class KubernetesContractTests : BackendContractTests
             Assert.True(Instant.Now(Clock) >= deletedAt + ShortTtl);
 
             Task<LeaseResult> RequestLockAsync() =>
-                renews ? b.RenewAsync(mayCreate: true, Deadline, Cancellation) : b.AcquireAsync(null, Deadline, Cancellation);
+                renews
+                    ? b.RenewAsync(mayCreate: true, Deadline, Cancellation)
+                    : b.AcquireAsync(null, Deadline, Cancellation);
         });
 
     [Fact]

@@ -7,6 +7,7 @@ internal static class CommandRegistry
     [
         new AcknowledgeSlotCommand(),
         new BackupCommand(),
+        new ClustersCommand(),
         new CompletionCommand(),
         new DemoteClusterCommand(),
         new DoctorCommand(),

@@ -8,6 +8,7 @@ using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Sql;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Execution;
@@ -113,6 +114,8 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
             ? dcs
             : _connections[name] = host.Sources.OpenDcs(Settings, name, Cancellation);
     }
+
+    public Task<NamespaceListing> ListClustersAsync() => host.Sources.ListClustersAsync(Settings, Cancellation);
 
     /// <summary>Asks for confirmation, unless <c>--force</c> was given.</summary>
     /// <exception cref="CtlException">The operator declined. The message is <paramref name="error"/>.</exception>

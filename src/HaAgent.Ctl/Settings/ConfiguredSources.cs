@@ -5,6 +5,7 @@ using HaAgent.Ctl.Interaction;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -36,6 +37,13 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
             HostLookups = backend.ResolveHostsAsync(CancellationToken.None),
             Reopen = () => CreateBackend(settings, scope).OpenForOperator(clock),
         };
+    }
+
+    public async Task<NamespaceListing> ListClustersAsync(CtlSettings settings, CancellationToken cancellationToken)
+    {
+        var backend = CreateBackend(settings, scope: "any");
+        await backend.ResolveHostsAsync(cancellationToken);
+        return await backend.ListClustersAsync(clock, Instant.Now(clock) + TimeSpan.FromSeconds(10), cancellationToken);
     }
 
     private static IDcsBackend CreateBackend(CtlSettings settings, string scope)

@@ -1,5 +1,6 @@
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Interaction;
+using HaAgent.Dcs.Contracts;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -13,4 +14,7 @@ internal interface ICtlSources
     /// <summary>Creates a DCS client for the cluster named <paramref name="scope"/>.</summary>
     /// <exception cref="ConfigurationException">No supported DCS is configured.</exception>
     ClusterDcs OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken);
+
+    /// <inheritdoc cref="IDcsBackend.ListClustersAsync"/>
+    Task<NamespaceListing> ListClustersAsync(CtlSettings settings, CancellationToken cancellationToken);
 }

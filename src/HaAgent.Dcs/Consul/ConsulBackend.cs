@@ -37,8 +37,8 @@ internal sealed class ConsulBackend(ConsulOptions options) : IDcsBackend
     )
     {
         using var connection = new ConsulConnection(options, CacheTiming.Default, clock, NullLogger.Instance);
-        var paths = await new ConsulKeyStore(connection).ListNamespaceAsync(new(deadline, cancellationToken));
-        return paths.HasFailed ? new NamespaceListing([], paths.Error.Message) : NamespaceParser.Parse(paths.Value);
+        var keys = await new ConsulKeyStore(connection).ListNamespaceAsync(new(deadline, cancellationToken));
+        return keys.HasFailed ? new NamespaceListing([], keys.Error.Message) : NamespaceParser.Parse(keys.Value);
     }
 
     public Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>

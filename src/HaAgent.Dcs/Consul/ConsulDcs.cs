@@ -94,8 +94,11 @@ internal sealed class ConsulDcs : CachingDcs, IAgentDcs
     public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
         _otherSessions.IsBeingRenewedAsync(lease, new(deadline, cancellationToken));
 
-    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.AcquireAsync(new(deadline, cancellationToken));
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));

@@ -25,7 +25,7 @@ public interface IDcsBackend
     IOperatorDcs OpenForOperator(TimeProvider clock);
 
     /// <summary>
-    /// Lists the clusters in this cluster's namespace. Reads only the names of keys, on a connection of its own.
+    /// Reads all clusters in this cluster's namespace, on a connection of its own.
     /// Failures are returned, not thrown.
     /// </summary>
     Task<NamespaceListing> ListClustersAsync(TimeProvider clock, Instant deadline, CancellationToken cancellationToken);

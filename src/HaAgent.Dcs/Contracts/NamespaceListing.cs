@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Contracts;
 
@@ -7,7 +8,6 @@ namespace HaAgent.Dcs.Contracts;
 /// <param name="Error">Why the namespace could not be read; null if it was read.</param>
 public sealed record NamespaceListing(ImmutableArray<NamespaceCluster> Clusters, string? Error = null);
 
-/// <summary>What the names of its keys show about a cluster.</summary>
-/// <param name="Members">The names of the members that have a member key, sorted.</param>
-/// <param name="HasLeader">Whether the leader key exists.</param>
-public sealed record NamespaceCluster(string Name, ImmutableArray<string> Members, bool HasLeader);
+/// <summary>One cluster of a namespace.</summary>
+/// <param name="State">Its keys, which can contain secrets.</param>
+public sealed record NamespaceCluster(string Name, ClusterState State);

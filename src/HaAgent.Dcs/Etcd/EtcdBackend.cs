@@ -36,8 +36,8 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
     {
         using var connection = new EtcdConnection(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
         var client = new EtcdClient(options, connection);
-        return await client.ListNamespaceAsync(new(deadline, cancellationToken)) is { } paths
-            ? NamespaceParser.Parse(paths)
+        return await client.ListNamespaceAsync(new(deadline, cancellationToken)) is { } keys
+            ? NamespaceParser.Parse(keys)
             : new NamespaceListing([], connection.LastFailure);
     }
 

@@ -160,8 +160,11 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
             );
     }
 
-    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.AcquireAsync(new(deadline, cancellationToken));
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));

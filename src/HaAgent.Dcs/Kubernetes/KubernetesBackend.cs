@@ -5,7 +5,9 @@ using HaAgent.Dcs.Kubernetes.Membership;
 using HaAgent.Dcs.Kubernetes.Options;
 using HaAgent.Dcs.Kubernetes.State;
 using HaAgent.Dcs.Kubernetes.Storage;
+using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Net;
@@ -45,18 +47,20 @@ internal sealed class KubernetesBackend(KubernetesOptions options) : IDcsBackend
             );
             var clusters =
                 from cluster in objects.OrderBy(cluster => cluster.Key, StringComparer.Ordinal)
-                let leaderName = ObjectSnapshot.GetName(StateObject.Leader, cluster.Key, options.UsesEndpoints)
-                let members = pods[cluster.Key].Where(pod => pod[ObservedMember.Annotation] is not null)
-                select new NamespaceCluster(
-                    cluster.Key,
-                    [.. members.Select(pod => pod.Name)],
-                    cluster.Any(item => item.Name == leaderName && item[ObservedLock.Leader] is not null)
-                );
+                let withObjects = Add(new(options) { Scope = cluster.Key }, options.Resource, cluster)
+                let snapshot = Add(withObjects, ObjectSnapshot.PodResource, pods[cluster.Key])
+                select new NamespaceCluster(cluster.Key, ClusterStateParser.Parse(snapshot.Keys));
             return new([.. clusters]);
         }
         catch (ApiException e)
         {
             return new([], e.Message);
+        }
+
+        ObjectSnapshot Add(ObjectSnapshot snapshot, string resource, IEnumerable<ApiObject> items)
+        {
+            var set = ObjectSet.Empty.WithList(new(new(), [.. items]), ObjectSet.Empty, connection.Now);
+            return snapshot.Observe(resource, set, connection.Now, connection.Timing.Ttl, LeaseId.None);
         }
 
         async Task<ILookup<string, ApiObject>> ListByScopeAsync(string resource)

@@ -2,40 +2,28 @@ using HaAgent.Dcs.Contracts;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Finds the clusters of a DCS namespace from the names of its keys.</summary>
+/// <summary>Groups the keys of a DCS namespace into clusters.</summary>
 internal static class NamespaceParser
 {
-    /// <param name="paths">The key names relative to the namespace, such as <c>demo/members/a</c>.</param>
-    public static NamespaceListing Parse(IEnumerable<string> paths) =>
+    /// <param name="keys">The keys with names relative to the namespace, such as <c>demo/members/a</c>.</param>
+    public static NamespaceListing Parse(IEnumerable<StoredKey> keys) =>
         new([
-            .. paths
-                .Select(Split)
-                .Where(key => key.Scope.Length > 0)
-                .GroupBy(key => key.Scope, key => key.Name, StringComparer.Ordinal)
-                .OrderBy(keys => keys.Key, StringComparer.Ordinal)
-                .Select(keys => new NamespaceCluster(keys.Key, [.. GetMembers(keys)], keys.Contains(DcsKeys.Leader))),
+            .. keys.Select(Split)
+                .GroupBy(entry => entry.Scope, entry => entry.Key, StringComparer.Ordinal)
+                .Where(cluster => cluster.Key.Length > 0 && cluster.Any(IdentifiesCluster))
+                .OrderBy(cluster => cluster.Key, StringComparer.Ordinal)
+                .Select(cluster => new NamespaceCluster(cluster.Key, ClusterStateParser.Parse(cluster))),
         ]);
 
-    /// <summary>Splits a path from its end, because a scope may contain slashes.</summary>
-    /// <returns>An empty scope if the key does not identify a cluster.</returns>
-    private static (string Scope, string Name) Split(string path) =>
-        path.Split('/') switch
-        {
-            [_, .., "optime", DcsKeys.Leader] => ("", ""),
-            [.. var scope, "members", { Length: > 0 } member] when scope.Length > 0 => (
-                string.Join('/', scope),
-                DcsKeys.MembersPrefix + member
-            ),
-            [.. var scope, (DcsKeys.Leader or DcsKeys.Config or DcsKeys.Initialize) and var name] => (
-                string.Join('/', scope),
-                name
-            ),
-            _ => ("", ""),
-        };
+    /// <summary>Splits a name from its end, because a scope may contain slashes.</summary>
+    private static (string Scope, StoredKey Key) Split(StoredKey key)
+    {
+        var parts = key.Name.Split('/');
+        var start = parts is [_, .., "members" or "optime", _] ? ^2 : ^1;
+        return (string.Join('/', parts[..start]), key with { Name = string.Join('/', parts[start..]) });
+    }
 
-    private static IEnumerable<string> GetMembers(IEnumerable<string> keyNames) =>
-        keyNames
-            .Where(name => name.StartsWith(DcsKeys.MembersPrefix, StringComparison.Ordinal))
-            .Select(name => name[DcsKeys.MembersPrefix.Length..])
-            .Order(StringComparer.Ordinal);
+    private static bool IdentifiesCluster(StoredKey key) =>
+        key.Name is DcsKeys.Leader or DcsKeys.Config or DcsKeys.Initialize
+        || key.Name.StartsWith(DcsKeys.MembersPrefix, StringComparison.Ordinal);
 }

@@ -4,6 +4,7 @@ using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Sql;
+using HaAgent.Dcs.Contracts;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
@@ -72,6 +73,18 @@ internal sealed class InProcessCtl : ICtlSources
 
     CtlSettings ICtlSources.LoadSettings(GlobalOptions options, CtlLog log) =>
         CtlSettings.From(JsonNode.Parse(Configuration)!.AsObject(), options.Insecure);
+
+    async Task<NamespaceListing> ICtlSources.ListClustersAsync(
+        CtlSettings settings,
+        CancellationToken cancellationToken
+    )
+    {
+        var reads = _clusters.Keys.Select(async name => new NamespaceCluster(
+            name,
+            await ((ICtlSources)this).OpenDcs(settings, name, cancellationToken).ReadAsync()
+        ));
+        return new([.. await Task.WhenAll(reads)]);
+    }
 
     ClusterDcs ICtlSources.OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken) =>
         new(_clusters.GetValueOrDefault(scope) ?? new FakeClusterDcs(), TimeProvider.System, cancellationToken);

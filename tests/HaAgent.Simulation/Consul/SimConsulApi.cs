@@ -41,7 +41,6 @@ internal sealed class SimConsulApi(SimConsul consul, SimProcess caller)
         return new(consul, caller, prefix)
         {
             Consistency = Enum.TryParse<ConsulConsistency>(flags[^1], ignoreCase: true, out var mode) ? mode : default,
-            ListsOnlyNames = flags.Contains("keys"),
             KnownIndex = long.Parse(query["index"] ?? "0", CultureInfo.InvariantCulture),
             MaxWait = wait * (1 + (consul.Random.NextDouble() / 16)),
         };

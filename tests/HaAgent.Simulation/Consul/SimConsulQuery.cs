@@ -23,8 +23,6 @@ internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string
 
     public ConsulConsistency Consistency { get; init; }
 
-    public bool ListsOnlyNames { get; init; }
-
     /// <summary>The query blocks until the listing has a higher index than this.</summary>
     public long KnownIndex { get; init; }
 
@@ -111,9 +109,7 @@ internal sealed class SimConsulQuery(SimConsul consul, SimProcess caller, string
             return SimHttpResponse.NotFound;
         }
 
-        return ListsOnlyNames
-            ? SimHttpResponse.Json([.. entries.Select(entry => entry.Key)], ConsulJson.Default.StringArray)
-            : SimHttpResponse.Json(entries, ConsulJson.Default.KvEntryJsonArray);
+        return SimHttpResponse.Json(entries, ConsulJson.Default.KvEntryJsonArray);
     }
 
     /// <summary>

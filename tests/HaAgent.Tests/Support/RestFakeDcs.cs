@@ -107,7 +107,11 @@ internal sealed class RestFakeDcs : IDcs
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, Instant deadline, CancellationToken cancellationToken) => throw Unexpected();
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         throw Unexpected();

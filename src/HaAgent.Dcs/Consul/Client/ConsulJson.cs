@@ -64,7 +64,6 @@ internal sealed record NewSessionJson(string Name, [property: JsonPropertyName("
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true
 )]
-[JsonSerializable(typeof(string[]))]
 [JsonSerializable(typeof(KvEntryJson[]))]
 [JsonSerializable(typeof(TxnOperationJson[]))]
 [JsonSerializable(typeof(TxnResponseJson))]

@@ -51,19 +51,20 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             : new DcsReading.Available(Cache.Keys.State, sentAt);
     }
 
-    /// <summary>Returns the names of all readable keys in the namespace, relative to it.</summary>
-    public async Task<ConsulResult<string[]>> ListNamespaceAsync(DcsCall call)
+    /// <summary>Returns all readable keys in the namespace, named relative to it.</summary>
+    public async Task<ConsulResult<StoredKey[]>> ListNamespaceAsync(DcsCall call)
     {
         var prefix = connection.Client.Options.Keys.NamespacePrefix.TrimStart('/');
-        var reply = await connection.SendAsync(CreateRequest(prefix, "keys"), call);
+        var reply = await connection.SendAsync(CreateRequest(prefix, "recurse"), call);
         var isEmpty = reply is { IsSuccess: true, Status: HttpStatusCode.NotFound };
-        var paths = isEmpty ? Array.Empty<string>() : reply.Parse(ConsulJson.Default.StringArray);
-        if (paths.HasFailed)
+        var entries = isEmpty ? Array.Empty<KvEntryJson>() : reply.Parse(ConsulJson.Default.KvEntryJsonArray);
+        if (entries.HasFailed)
         {
-            return paths;
+            return entries.Error;
         }
 
-        return paths.Value.Where(path => path?.Length > prefix.Length).Select(path => path[prefix.Length..]).ToArray();
+        var listing = ConsulListing.Create(index: 0, entries.Value.OfType<KvEntryJson>(), prefix);
+        return listing.Entries.Values.Select(entry => entry.Key).ToArray();
     }
 
     /// <summary>Reads all keys with one consistent read.</summary>

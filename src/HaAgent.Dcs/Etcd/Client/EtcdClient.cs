@@ -38,13 +38,12 @@ internal sealed class EtcdClient(EtcdOptions options, EtcdConnection connection)
         return new DcsReading.Available(state, sentAt);
     }
 
-    /// <summary>Returns the names of all keys in the namespace, relative to it; null if the read has failed.</summary>
-    public async Task<IEnumerable<string>?> ListNamespaceAsync(DcsCall call)
+    /// <summary>Returns all keys in the namespace, named relative to it; null if the read has failed.</summary>
+    public async Task<IEnumerable<StoredKey>?> ListNamespaceAsync(DcsCall call)
     {
         var request = EtcdRequests.ReadPrefix(_keys.NamespacePrefix);
-        request.KeysOnly = true;
         var reply = await connection.SendAsync(EtcdMethods.Range, request, call);
-        return reply.Message?.Kvs.Select(key => EtcdRequests.ToStoredKey(key, _keys.NamespacePrefix).Name);
+        return reply.Message?.Kvs.Select(key => EtcdRequests.ToStoredKey(key, _keys.NamespacePrefix));
     }
 
     /// <summary>Deletes all keys of the cluster.</summary>

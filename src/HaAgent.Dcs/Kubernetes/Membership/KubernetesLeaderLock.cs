@@ -55,7 +55,9 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
 
     private LeaseResult? CheckLoss(ObjectSnapshot basis) =>
         basis.IsInitialized && store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl
-            ? LeaseResult.NotHeld("the leader record was deleted or reverted less than ttl ago, so it may still be held")
+            ? LeaseResult.NotHeld(
+                "the leader record was deleted or reverted less than ttl ago, so it may still be held"
+            )
             : null;
 
     private static LeaseResult? CheckSync(ObjectSnapshot basis, DcsVersion? expected) =>

@@ -17,6 +17,8 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
 {
     public const string PodResource = "pods";
 
+    public string Scope { get; init; } = Options.Scope;
+
     public ObjectSet Pods { get; private init; } = ObjectSet.Empty;
 
     public ObjectSet Objects { get; private init; } = ObjectSet.Empty;
@@ -60,7 +62,7 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
 
     private ImmutableArray<Entry> Entries { get; init; } = [];
 
-    public ApiObject this[StateObject kind] => Objects[GetName(kind, Options.Scope, Options.UsesEndpoints)];
+    public ApiObject this[StateObject kind] => Objects[GetName(kind, Scope, Options.UsesEndpoints)];
 
     public static string GetName(StateObject kind, string scope, bool usesEndpoints) =>
         kind switch

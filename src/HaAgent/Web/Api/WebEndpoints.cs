@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using HaAgent.Dcs.Contracts;
 using HaAgent.Web.Actions;
 using HaAgent.Web.Hosting;
 using HaAgent.Web.Monitoring;
@@ -49,7 +48,7 @@ internal sealed class WebEndpoints(
             .WithSummary("The replay lag in bytes during the last 15 minutes")
             .WithDescription("Times are milliseconds since 1970. The parameter after selects the later samples.");
         state
-            .MapGet("/clusters", Task<NamespaceListing> () => clusters.GetAsync(stoppingToken))
+            .MapGet("/clusters", Task<DirectoryListing> () => clusters.GetAsync(stoppingToken))
             .WithSummary("The clusters in the DCS namespace, as of at most 30 seconds ago");
         state.MapGet("/access", () => security.Access).WithSummary("Whether the page offers actions");
 

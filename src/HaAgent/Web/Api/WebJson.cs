@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using HaAgent.Dcs.Contracts;
 using HaAgent.Web.Actions;
 using HaAgent.Web.Hosting;
 using HaAgent.Web.Monitoring;
@@ -11,7 +10,7 @@ namespace HaAgent.Web.Api;
 [JsonSerializable(typeof(ClusterSnapshot))]
 [JsonSerializable(typeof(MergedJournal))]
 [JsonSerializable(typeof(LagSample[]))]
-[JsonSerializable(typeof(NamespaceListing))]
+[JsonSerializable(typeof(DirectoryListing))]
 [JsonSerializable(typeof(PageAccess))]
 [JsonSerializable(typeof(ActionPreview))]
 [JsonSerializable(typeof(ActionRequest))]
