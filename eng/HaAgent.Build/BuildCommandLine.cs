@@ -286,7 +286,6 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        footprint.WithAction(result => programs.BenchAsync(["footprint", .. GetValues(result, "arguments")]));
         var failover = CreateVerbWithArguments(
             "failover",
             """
@@ -298,7 +297,6 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        failover.WithAction(result => programs.BenchAsync(["failover", .. GetValues(result, "arguments")]));
         var clients = CreateVerbWithArguments(
             "clients",
             """
@@ -310,7 +308,6 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        clients.WithAction(result => programs.BenchAsync(["clients", .. GetValues(result, "arguments")]));
         var operations = CreateVerbWithArguments(
             "operations",
             """
@@ -320,12 +317,29 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        operations.WithAction(result => programs.BenchAsync(["operations", .. GetValues(result, "arguments")]));
+        return CreateBenchVerb(
+            programs,
+            [clients, failover, footprint, operations, .. CreateBenchmarksWithoutPatroni()]
+        );
+    }
+
+    private static Command[] CreateBenchmarksWithoutPatroni() =>
+        [
+            CreateVerbWithArguments("fleet", "Run up to 1,000 clusters on one etcd, or as many as --clusters N."),
+            CreateVerbWithArguments("pooler", "Count the transactions that fail behind PgBouncer in a failover."),
+            CreateVerbWithArguments("size", "Measure the write gap with a large database, and with many databases."),
+        ];
+
+    private static Command CreateBenchVerb(ProgramVerbs programs, Command[] benchmarks)
+    {
         var bench = CreateVerb("bench", "Run a benchmark.");
-        bench.Add(clients);
-        bench.Add(failover);
-        bench.Add(footprint);
-        bench.Add(operations);
+        foreach (var benchmark in benchmarks)
+        {
+            bench.Add(
+                benchmark.WithAction(result => programs.BenchAsync([benchmark.Name, .. GetValues(result, "arguments")]))
+            );
+        }
+
         return bench;
     }
 

@@ -13,17 +13,23 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public const string Clients = "clients";
     public const string Compare = "compare";
     public const string Failover = "failover";
+    public const string Fleet = "fleet";
     public const string Footprint = "footprint";
     public const string Operations = "operations";
+    public const string Pooler = "pooler";
+    public const string Size = "size";
 
     public const string Usage = """
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
                ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
+               ./build.sh bench pooler [--rounds N] [--bin DIR] [--baseline DIR]
+               ./build.sh bench size [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
+               ./build.sh bench fleet [--clusters N] [--bin DIR]
                ./build.sh bench operations [--only NAME] [--bin DIR] [--dcs NAME]
                ./build.sh soak compare [--plans N] [--first-seed N] [--seed N]... [--parallel N] [--list]
                                        [--bin DIR] [--dcs NAME]
-          --ours       Measure only HaAgent, without Patroni.
+          --ours       Measure only HaAgent, without Patroni and the plain script.
           --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
           --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
           --only NAME  Run only one operation: rollout, typo, upgrade-10, upgrade-100 or restore.
@@ -46,6 +52,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public IReadOnlyList<ClientPath> Paths { get; private init; } = ClientPath.All;
 
     public IReadOnlyList<FailoverCase> Cases { get; private init; } = FailoverCase.All;
+
+    public IReadOnlyList<int> FleetSizes { get; private init; } = [10, 100, 500, 1000];
 
     public IReadOnlyList<OperationCase> OperationCases { get; private init; } = OperationCase.All;
 
@@ -75,9 +83,18 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
-        arguments is [Clients or Compare or Failover or Footprint or Operations, .. var rest]
-            ? new BenchmarkOptions(arguments[0]) { SkipPatroni = arguments[0] == Operations }.With(rest)
-            : null;
+        arguments switch
+        {
+            [Clients or Compare or Failover or Footprint, .. var rest] => new BenchmarkOptions(arguments[0]).With(rest),
+            [Fleet or Operations or Pooler, .. var rest] => new BenchmarkOptions(arguments[0])
+            {
+                SkipPatroni = true,
+            }.With(rest),
+            [Size, .. var rest] => new BenchmarkOptions(Size) { SkipPatroni = true, Cases = FailoverCase.Sizes }.With(
+                rest
+            ),
+            _ => null,
+        };
 
     private BenchmarkOptions? With(ReadOnlySpan<string> arguments) =>
         arguments switch
@@ -91,18 +108,20 @@ internal sealed record BenchmarkOptions(string Benchmark)
                 }
             ).With(rest),
             ["--rounds", var text, .. var rest]
-                when Benchmark is Clients or Failover && ParseCount(text) is { } rounds => (
+                when Benchmark is Clients or Failover or Pooler or Size && ParseCount(text) is { } rounds => (
                 this with
                 {
                     Rounds = rounds,
                 }
             ).With(rest),
-            ["--only", var text, .. var rest] when Benchmark == Failover && FindCases(text) is [_, ..] cases => (
+            ["--clusters", var text, .. var rest] when Benchmark == Fleet && ParseCount(text) is { } count => (
                 this with
                 {
-                    Cases = cases,
+                    FleetSizes = [count],
                 }
             ).With(rest),
+            ["--only", var text, .. var rest] when Benchmark is Failover or Size && FindCases(text) is [_, ..] cases =>
+                (this with { Cases = cases }).With(rest),
             ["--only", var text, .. var rest] when Benchmark == Clients && FindPaths(text) is [_, ..] paths => (
                 this with
                 {
@@ -146,7 +165,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     BinDirectory = Path.GetFullPath(directory),
                 }
             ).With(rest),
-            ["--baseline", var directory, .. var rest] when Benchmark == Failover && HasExecutables(directory) => (
+            ["--baseline", var directory, .. var rest]
+                when Benchmark is Failover or Pooler && HasExecutables(directory) => (
                 this with
                 {
                     BaselineDirectory = Path.GetFullPath(directory),
@@ -171,8 +191,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
     private static int? ParseCount(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count > 0 ? count : null;
 
-    private static FailoverCase[] FindCases(string text) =>
-        [.. FailoverCase.All.Where(c => c.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];
+    private FailoverCase[] FindCases(string text) =>
+        [.. Cases.Where(c => c.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];
 
     private static ClientPath[] FindPaths(string text) =>
         [.. ClientPath.All.Where(path => path.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];

@@ -4,8 +4,10 @@ using HaAgent.Bench.Agents;
 using HaAgent.Bench.Clients;
 using HaAgent.Bench.Compare;
 using HaAgent.Bench.Failover;
+using HaAgent.Bench.Fleet;
 using HaAgent.Bench.Footprint;
 using HaAgent.Bench.Operations;
+using HaAgent.Bench.Reporting;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
@@ -59,8 +61,13 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
             BenchmarkOptions.Operations => new OperationsBenchmark(agents[0], cancellationToken).RunAsync(
                 options.OperationCases
             ),
+            BenchmarkOptions.Fleet => FleetBenchmark.RunAsync(options.FleetSizes, cancellationToken),
+            BenchmarkOptions.Pooler => new PoolerFailoverBenchmark(
+                options.Rounds ?? FailoverBenchmark.DefaultRounds,
+                cancellationToken
+            ).RunAsync(agents),
             _ => new FailoverBenchmark(
-                agents,
+                options.SkipPatroni ? agents : [.. agents, haAgent with { IsScript = true }],
                 options.Rounds ?? FailoverBenchmark.DefaultRounds,
                 cancellationToken
             ).RunAsync(options.Cases),
@@ -73,6 +80,7 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
         string.Create(CultureInfo.InvariantCulture, $"{options.Benchmark}-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md")
     );
     await File.WriteAllTextAsync(file, report.ToMarkdown(), cancellationToken);
+    BenchmarkChart.Update(Path.GetDirectoryName(file)!, report.Chart);
     Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
     return report.HasFailedChecks ? 1 : 0;
 });

@@ -43,6 +43,9 @@ internal sealed record ClusterPlan
     /// <summary><c>consul.consistency</c>: the consistency mode of blocking queries.</summary>
     public ConsulConsistency ConsulConsistency { get; init; }
 
+    /// <summary>The etcd that the agents use instead of the simulated one, or null.</summary>
+    public RealEtcd? RealEtcd { get; init; }
+
     public LeaseTerms LeaseTerms => HasConsul ? SimConsul.Terms : LeaseTerms.Exact;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;

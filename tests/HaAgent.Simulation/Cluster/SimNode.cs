@@ -45,7 +45,7 @@ internal sealed class SimNode
         {
             Identity = new NodeIdentity(
                 new NodeName(host.Name),
-                SimCluster.Scope,
+                cluster.Plan.RealEtcd?.Scope ?? SimCluster.Scope,
                 $"postgres://{host}:5432/postgres",
                 $"http://{host}:8008/patroni",
                 null
@@ -53,10 +53,10 @@ internal sealed class SimNode
             {
                 WalKey = $"key-{host}",
             },
-            Etcd = BuildEtcdSection(cluster),
+            Etcd = cluster.Plan.RealEtcd is { } real ? new() { ["hosts"] = real.Hosts } : BuildEtcdSection(cluster),
             Consul = cluster.Consul,
             Kubernetes = cluster.Kubernetes,
-            ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
+            ConnectToEtcd = cluster.Plan.RealEtcd?.Connect ?? cluster.Etcd.Connect,
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,
             PromiseFile = PromiseFile,

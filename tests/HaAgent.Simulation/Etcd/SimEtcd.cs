@@ -22,6 +22,7 @@ internal sealed class SimEtcd
     public const string LogSource = "etcd2";
 
     private readonly SimRandom _random;
+    private ScheduledEvent? _nextTick;
 
     public SimEtcd(SimWorld world, IReadOnlyList<SimHost> hosts)
     {
@@ -317,7 +318,10 @@ internal sealed class SimEtcd
         leader.Lessor.Promote();
     }
 
-    private void ScheduleTick() => World.Time.After(_random.Milliseconds(90, 110), () =>
+    /// <summary>Stops the timers of an etcd that is not used.</summary>
+    public void StopTicking() => _nextTick?.Cancel();
+
+    private void ScheduleTick() => _nextTick = World.Time.After(_random.Milliseconds(90, 110), () =>
         {
             var first = _random.NextInt(Members.Count);
             for (var i = 0; i < Members.Count; i++)

@@ -3,15 +3,17 @@ namespace HaAgent.Simulation.Kernel;
 /// <summary>The shared state of one simulation run: virtual time, random streams, network and log.</summary>
 internal sealed class SimWorld
 {
-    public SimWorld(ulong seed)
+    /// <param name="time">The time that several worlds share; null for a world with its own.</param>
+    public SimWorld(ulong seed, VirtualTime? time = null)
     {
+        Time = time ?? new();
         Seed = seed;
         Network = new(Time, CreateRandom("network"));
         Log = new(this);
     }
 
     public ulong Seed { get; }
-    public VirtualTime Time { get; } = new();
+    public VirtualTime Time { get; }
     public SimNetwork Network { get; }
     public SimLog Log { get; }
 

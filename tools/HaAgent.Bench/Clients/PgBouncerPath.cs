@@ -1,3 +1,4 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.PgBouncer;
 
@@ -7,7 +8,7 @@ namespace HaAgent.Bench.Clients;
 internal static class PgBouncerPath
 {
     public const string Note =
-        "PgBouncer: each node has a pooler with transaction pooling and two pgbench clients (TPC-B-like, with 10 ms between transactions). A client reconnects after an error. With Patroni, a callback on the new primary rewrites and reloads all poolers.";
+        "PgBouncer: each node has a pooler with transaction pooling and two pgbench clients (TPC-B-like, with 10 ms between transactions). A client reconnects after an error. With Patroni, before_stop pauses all poolers, and a callback on the new primary rewrites, reloads and resumes them.";
 
     public static async Task<ClientResult?> MeasureAsync(ClientRun run)
     {
@@ -17,7 +18,7 @@ internal static class PgBouncerPath
         {
             foreach (var node in cluster.Nodes.Where(_ => run.Agent.IsPatroni))
             {
-                ClientRun.AddCallback(node, string.Join("; ", poolers.Select(pooler => FormatRepoint(pooler, node))));
+                AddHooks(node, poolers);
             }
 
             await cluster.StartAgentsAsync(run.CancellationToken);
@@ -32,8 +33,29 @@ internal static class PgBouncerPath
         }
     }
 
-    private static string FormatRepoint(PgBouncerServer pooler, TestNode node) =>
-        $"sed -i 's/port=[0-9]*/port={node.Configuration.PostgresPort}/' {pooler.DatabasesFile}; kill -HUP {pooler.Process.Pid}";
+    private static void AddHooks(TestNode node, PgBouncerServer[] poolers)
+    {
+        var script = Path.Join(node.RootDirectory, "before_stop.sh");
+        var pause = SendToAll($"-c 'PAUSE {PgBouncerServer.Database}'");
+        File.WriteAllText(script, $"[ -e {node.DataDirectory}/standby.signal ] || {{ {pause}; }}\n");
+        ServiceUser.TakeOwnership(script);
+        node.WriteConfiguration(node.Configuration.WithSetting("postgresql.before_stop", $"/bin/sh {script}"));
+
+        var files = string.Join(' ', poolers.Select(pooler => pooler.DatabasesFile));
+        var resume = SendToAll($"-c RELOAD -c 'RESUME {PgBouncerServer.Database}'");
+        ClientRun.AddCallback(
+            node,
+            $"sed -i 's/port=[0-9]*/port={node.Configuration.PostgresPort}/' {files}; {resume}"
+        );
+
+        string SendToAll(string commands) =>
+            string.Concat(
+                from pooler in poolers
+                let directory = Path.GetDirectoryName(pooler.SocketPath)
+                let psql = Path.Join(node.Configuration.BinDirectory, "psql")
+                select $"{psql} -Xq -h {directory} -p {pooler.Port} {commands} pgbouncer pgbouncer & "
+            ) + "wait";
+    }
 
     private static async Task<ClientResult> SwitchOverAsync(
         ClientRun run,

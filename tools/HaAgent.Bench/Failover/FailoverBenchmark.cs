@@ -22,7 +22,10 @@ internal sealed class FailoverBenchmark(
 
     public async Task<BenchmarkReport> RunAsync(IReadOnlyList<FailoverCase> cases)
     {
-        await MeasureInTurnAsync([.. cases.Where(c => !c.WaitsForTimeout)]);
+        foreach (var group in cases.Where(c => !c.WaitsForTimeout).GroupBy(c => c.Workload))
+        {
+            await MeasureInTurnAsync([.. group]);
+        }
 
         // The cases with the default timing run together. Those with the shortest timing run separately for each kind
         // of outage, because the CPU load of other clusters would noticeably lengthen their short write gaps.
@@ -35,14 +38,15 @@ internal sealed class FailoverBenchmark(
             }
         }
 
-        string[] header =
-        [
-            "Write gap",
-            .. agents.SelectMany(agent =>
-                new[] { $"{agent.Label} on {agent.Dcs.GetName()}, median", "maximum", "rows lost" }
-            ),
-        ];
-        return new BenchmarkReport([header, .. cases.Select(BuildRow)], await BuildNotesAsync());
+        string[] header = ["Case", "Agent", "DCS", "Write gap, median", "maximum", "Rejoin, median", "Rows lost"];
+        return new BenchmarkReport(
+            [header, .. cases.SelectMany(GetTrials).Select(BuildRow)],
+            await BuildNotesAsync(cases)
+        )
+        {
+            Chart = [.. cases.Where(c => c.ChartPosition is not null).Select(BuildChartGroup)],
+            HasFailedChecks = _results.Any(entry => entry.Trial.MustKeepAllRows && entry.Result.LostRows != 0),
+        };
     }
 
     /// <summary>
@@ -51,11 +55,6 @@ internal sealed class FailoverBenchmark(
     /// </summary>
     private async Task MeasureInTurnAsync(IReadOnlyList<FailoverCase> cases)
     {
-        if (cases.Count == 0)
-        {
-            return;
-        }
-
         await WithClustersAsync([.. agents.Select(agent => new Trial(agent, cases[0]))], async clusters =>
         {
             foreach (var failoverCase in cases)
@@ -75,7 +74,7 @@ internal sealed class FailoverBenchmark(
     )
     {
         // Patroni notices a crash only in its next cycle, so the rounds are spread over its loop_wait.
-        if (failoverCase.Outage == Outage.CrashUnderLoad && agents.Any(agent => agent.IsPatroni))
+        if (failoverCase.Outage == Outage.Crash && agents.Any(agent => agent.IsPatroni))
         {
             await Task.Delay(TimeSpan.FromSeconds(10.0 * round / rounds), cancellationToken);
         }
@@ -90,7 +89,7 @@ internal sealed class FailoverBenchmark(
     /// <summary>Measures one round of the cases that wait for a timeout, in parallel and in new clusters.</summary>
     private Task MeasureTogetherAsync(IReadOnlyList<FailoverCase> cases, int round)
     {
-        Trial[] trials = [.. cases.SelectMany(_ => agents, (failoverCase, agent) => new Trial(agent, failoverCase))];
+        Trial[] trials = [.. cases.SelectMany(GetTrials)];
         return WithClustersAsync(trials, clusters =>
             Task.WhenAll(trials.Zip(clusters, (trial, cluster) => MeasureAsync(trial, cluster, round)))
         );
@@ -125,30 +124,53 @@ internal sealed class FailoverBenchmark(
         }
 
         Console.WriteLine(
-            $"{trial.Case.Name}, {trial.Agent.Name} on {trial.Agent.Dcs.GetName()}, round {round + 1}: {FormatGap(result.GapSeconds)}, rows lost: {FormatLostRows([result])}"
+            $"{trial.Case.Name}, {trial.Agent.Label}, round {round + 1}: {FormatGap(result.GapSeconds)}, rejoin: {result.RejoinSeconds:0.0 s}, rows lost: {FormatLostRows([result])}"
         );
     }
 
-    private string[] BuildRow(FailoverCase failoverCase) =>
-        [failoverCase.Name, .. agents.SelectMany(agent => BuildCells(new Trial(agent, failoverCase)))];
+    /// <summary>The script detects no fault, so it has no place in a case that consists of the detection.</summary>
+    private IEnumerable<Trial> GetTrials(FailoverCase failoverCase) =>
+        agents
+            .Where(agent => !agent.IsScript || !failoverCase.WaitsForTimeout)
+            .Select(agent => new Trial(agent, failoverCase));
 
-    private string[] BuildCells(Trial trial)
+    private List<OutageResult> GetResults(Trial trial) =>
+        [.. _results.Where(entry => entry.Trial == trial).Select(entry => entry.Result)];
+
+    private ChartGroup BuildChartGroup(FailoverCase failoverCase)
     {
-        var results = _results.Where(entry => entry.Trial == trial).Select(entry => entry.Result).ToList();
+        var bars =
+            from trial in GetTrials(failoverCase)
+            where trial.Agent is { IsBaseline: false, Dcs: TestDcsKind.Etcd }
+            let median = Median.Compute(GetResults(trial).Select(result => result.GapSeconds))
+            select new ChartBar(trial.Agent.Label, median, median.ToString("0.00 s", CultureInfo.InvariantCulture));
+        return new(failoverCase.ChartPosition!.Value, failoverCase.Name, [.. bars]);
+    }
+
+    private string[] BuildRow(Trial trial)
+    {
+        var results = GetResults(trial);
+        var rejoins = results.Select(result => result.RejoinSeconds).OfType<double>().ToList();
         return
         [
+            trial.Case.Name,
+            trial.Agent.Label,
+            trial.Agent.IsScript ? "" : trial.Agent.Dcs.GetName(),
             FormatGap(Median.Compute(results.Select(result => result.GapSeconds))),
             FormatGap(results.Max(result => result.GapSeconds)),
+            rejoins is [] ? "" : FormatGap(Median.Compute(rejoins)),
             FormatLostRows(results),
         ];
     }
 
-    private async Task<IReadOnlyList<string>> BuildNotesAsync() =>
+    private async Task<IReadOnlyList<string>> BuildNotesAsync(IEnumerable<FailoverCase> cases) =>
         [
             $"{string.Join(" and ", agents.Select(agent => agent.Name).Distinct())}, PostgreSQL {PostgresInstallation.Major}, rounds per case: {rounds}. Each cluster has three nodes and one etcd member, or one Consul server and three client agents, all on one machine with {Environment.ProcessorCount} CPUs.",
             "Replication is asynchronous unless the row names another mode.",
             $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms.",
-            $"Crash under load: SIGKILL to the postmaster after {PgbenchLoad.Seconds} s of pgbench with {PgbenchLoad.Clients} clients, scale {PgbenchLoad.Scale} and shared_buffers={PgbenchLoad.SharedBuffers}.",
+            "Rejoin: from the beginning of the write gap until both standbys stream from the new primary.",
+            .. cases.Select(c => c.Workload.Description).Distinct(),
+            "Crash: SIGKILL to the postmaster. Patroni has primary_start_timeout=0, so that it fails over too.",
             "Hung primary: SIGSTOP to all PostgreSQL processes.",
             await TestNetwork.GetUnavailableReasonAsync() is { } reason
                 ? $"Lost host: all processes are killed. Packets are not dropped. {reason}"
@@ -170,5 +192,8 @@ internal sealed class FailoverBenchmark(
         };
 
     /// <summary>A case and the agent with which it is measured.</summary>
-    private sealed record Trial(MeasuredAgent Agent, FailoverCase Case);
+    private sealed record Trial(MeasuredAgent Agent, FailoverCase Case)
+    {
+        public bool MustKeepAllRows => Case.Outage == Outage.Switchover || Case.SynchronousMode != "off";
+    }
 }

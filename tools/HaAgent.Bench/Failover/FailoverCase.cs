@@ -6,8 +6,8 @@ internal enum Outage
     /// <summary>An operator requests a switchover.</summary>
     Switchover,
 
-    /// <summary>The postmaster is killed with SIGKILL while pgbench is running.</summary>
-    CrashUnderLoad,
+    /// <summary>The postmaster is killed with SIGKILL.</summary>
+    Crash,
 
     /// <summary>All PostgreSQL processes of the primary are stopped with SIGSTOP.</summary>
     HungPrimary,
@@ -30,16 +30,43 @@ internal sealed record FailoverCase(
 {
     public static readonly IReadOnlyList<FailoverCase> All =
     [
-        new("Switchover", Outage.Switchover),
-        new("Crash under load, asynchronous", Outage.CrashUnderLoad),
-        new("Crash under load, synchronous", Outage.CrashUnderLoad, "on"),
-        new("Crash under load, quorum", Outage.CrashUnderLoad, "quorum"),
+        new("Switchover, idle, asynchronous", Outage.Switchover) { IsIdle = true, ChartPosition = 1 },
+        new("Switchover under load, synchronous", Outage.Switchover, "on") { ChartPosition = 2 },
+        new("Crash under load, asynchronous", Outage.Crash),
+        new("Crash under load, synchronous", Outage.Crash, "on") { ChartPosition = 4 },
+        new("Crash under load, quorum", Outage.Crash, "quorum"),
         new("Hung primary, default timing", Outage.HungPrimary),
         new("Hung primary, shortest timing", Outage.HungPrimary, UsesShortestTiming: true),
-        new("Lost host, default timing", Outage.LostHost),
+        new("Lost host, default timing", Outage.LostHost) { ChartPosition = 5 },
         new("Lost host, shortest timing", Outage.LostHost, UsesShortestTiming: true),
-        new("Lost host, shortest timing, synchronous", Outage.LostHost, "on", UsesShortestTiming: true),
+        new("Lost host, shortest timing, synchronous", Outage.LostHost, "on", UsesShortestTiming: true)
+        {
+            ChartPosition = 6,
+        },
     ];
+
+    /// <summary>The cases that show whether the write gap grows with the size of the database.</summary>
+    public static readonly IReadOnlyList<FailoverCase> Sizes =
+    [
+        new("Standard: switchover, synchronous", Outage.Switchover, "on"),
+        new("Standard: crash, synchronous", Outage.Crash, "on"),
+        new("Many objects: switchover, synchronous", Outage.Switchover, "on")
+        {
+            Workload = ManyObjectsWorkload.Instance,
+        },
+        new("Many objects: crash, synchronous", Outage.Crash, "on") { Workload = ManyObjectsWorkload.Instance },
+        new("Large: switchover, synchronous", Outage.Switchover, "on") { Workload = LargeWorkload.Instance },
+        new("Large: crash, synchronous", Outage.Crash, "on") { Workload = LargeWorkload.Instance },
+    ];
+
+    public Workload Workload { get; private init; } = Workload.Standard;
+
+    /// <summary>The position in the chart; null if the chart omits this case.</summary>
+    public int? ChartPosition { get; private init; }
+
+    public bool IsUnderLoad => !IsIdle && !WaitsForTimeout;
+
+    private bool IsIdle { get; init; }
 
     /// <summary>True if the gap consists mostly of a timeout, during which the cluster uses almost no CPU.</summary>
     public bool WaitsForTimeout => Outage is Outage.HungPrimary or Outage.LostHost;

@@ -14,7 +14,8 @@ namespace HaAgent.Bench.Failover;
 /// <param name="LostRows">
 /// The number of acknowledged rows that the primary lacks afterwards, or null if there is no primary.
 /// </param>
-internal sealed record OutageResult(double GapSeconds, int? LostRows);
+/// <param name="RejoinSeconds">The time from the last commit until all standbys stream; null if not measured.</param>
+internal sealed record OutageResult(double GapSeconds, int? LostRows, double? RejoinSeconds = null);
 
 /// <summary>A three-node cluster with its own DCS, in which outages are caused and measured.</summary>
 internal sealed class FailoverCluster : IAsyncDisposable
@@ -22,12 +23,13 @@ internal sealed class FailoverCluster : IAsyncDisposable
     public static readonly TimeSpan OutageLimit = TimeSpan.FromSeconds(90);
     public static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(10);
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(6);
 
     private readonly TestCluster _cluster;
     private readonly TestNetwork? _network;
     private readonly CancellationToken _cancellationToken;
     private bool _hasPgbenchTables;
+    private FloorScript? _script;
 
     private FailoverCluster(TestCluster cluster, TestNetwork? network, CancellationToken cancellationToken) =>
         (_cluster, _network, _cancellationToken) = (cluster, network, cancellationToken);
@@ -47,7 +49,9 @@ internal sealed class FailoverCluster : IAsyncDisposable
         try
         {
             var cluster = await TestCluster.StartAsync(options with { Network = network }, cancellationToken);
-            return new FailoverCluster(cluster, network, cancellationToken);
+            var script = agent.IsScript ? new FloorScript(cluster) : null;
+            await (script?.TakeOverAsync() ?? Task.CompletedTask);
+            return new FailoverCluster(cluster, network, cancellationToken) { _script = script };
         }
         catch when (network is not null)
         {
@@ -77,8 +81,21 @@ internal sealed class FailoverCluster : IAsyncDisposable
                 await WaitForPhaseAsync(failoverCase, phase);
             }
 
+            await using var load = failoverCase.IsUnderLoad
+                ? await failoverCase.Workload.StartAsync(leader, _cancellationToken)
+                : null;
             var startedAt = await CauseAsync(failoverCase.Outage, leader);
-            return await MeasureRecoveryAsync(writer, startedAt);
+            var result = await MeasureRecoveryAsync(
+                writer,
+                startedAt,
+                awaitsRejoin: !failoverCase.WaitsForTimeout && _script is null
+            );
+            if (_script is not null)
+            {
+                await _script.RunAsync("rejoin", leader, await FindPrimaryAsync());
+            }
+
+            return result;
         }
         catch (TimeoutException e)
         {
@@ -89,8 +106,12 @@ internal sealed class FailoverCluster : IAsyncDisposable
     /// <summary>Waits until both replicas have caught up, so that this cluster does not disturb another one.</summary>
     public async Task<TestNode> WaitUntilHealthyAsync()
     {
-        await _cluster.WaitForReplicasAsync(_cluster.Nodes.Count - 1, WaitTimeout, _cancellationToken);
-        var leader = await _cluster.WaitForLeaderAsync(WaitTimeout, cancellationToken: _cancellationToken);
+        if (_script is null)
+        {
+            await _cluster.WaitForReplicasAsync(_cluster.Nodes.Count - 1, WaitTimeout, _cancellationToken);
+        }
+
+        var leader = await FindPrimaryAsync();
         await TestCluster.WaitUntilCaughtUpAsync(leader, _cluster.Nodes.Where(node => node != leader), WaitTimeout);
         return leader;
     }
@@ -108,8 +129,14 @@ internal sealed class FailoverCluster : IAsyncDisposable
     {
         if (!failoverCase.WaitsForTimeout)
         {
-            var parameters = new JsonObject { ["shared_buffers"] = PgbenchLoad.SharedBuffers };
-            return new JsonObject { ["postgresql"] = new JsonObject { ["parameters"] = parameters } };
+            // Patroni's pg_rewind needs the WAL since the last checkpoint, which crash recovery would recycle.
+            var parameters = failoverCase.Workload.BuildParameters();
+            parameters["wal_keep_size"] = agent.IsPatroni ? "1GB" : null;
+            return new JsonObject
+            {
+                ["primary_start_timeout"] = agent.IsPatroni ? 0 : null,
+                ["postgresql"] = new JsonObject { ["parameters"] = parameters },
+            };
         }
 
         return (failoverCase.UsesShortestTiming, agent.IsPatroni) switch
@@ -125,27 +152,40 @@ internal sealed class FailoverCluster : IAsyncDisposable
         };
     }
 
+    private static Task<string?> CheckpointAsync(TestNode node) => node.QueryAsync("CHECKPOINT", WaitTimeout);
+
+    private Task<TestNode> FindPrimaryAsync() =>
+        Eventually.FindAsync("one server accepts writes", WaitTimeout, async () =>
+            await _cluster.GetWritableNodesAsync() is [var name] ? _cluster[name] : null
+        );
+
     private async Task<TestNode> PrepareAsync(FailoverCase failoverCase)
     {
         var leader = await WaitUntilHealthyAsync();
-        if (failoverCase.Outage == Outage.CrashUnderLoad && !_hasPgbenchTables)
+        if (failoverCase.IsUnderLoad && !_hasPgbenchTables)
         {
-            await PgbenchLoad.InitializeAsync(leader);
+            await failoverCase.Workload.CreateDataAsync(leader, _cluster.Nodes.Where(node => node != leader));
             _hasPgbenchTables = true;
         }
 
         await SetSynchronousModeAsync(leader, failoverCase.SynchronousMode);
-        await leader.QueryAsync($"DELETE FROM {WriterClient.Table}");
+        await leader.QueryAsync($"DELETE FROM {WriterClient.Table}", WaitTimeout);
 
         // Every round starts with the same amount of WAL to redo. The standbys then perform a restartpoint.
-        await PgbenchLoad.CheckpointAsync(leader);
+        await CheckpointAsync(leader);
         await WaitUntilHealthyAsync();
-        await Task.WhenAll(_cluster.Nodes.Where(node => node != leader).Select(PgbenchLoad.CheckpointAsync));
+        await Task.WhenAll(_cluster.Nodes.Where(node => node != leader).Select(CheckpointAsync));
         return leader;
     }
 
     private async Task SetSynchronousModeAsync(TestNode leader, string mode)
     {
+        if (_script is not null)
+        {
+            await _script.SetSynchronousAsync(mode != "off");
+            return;
+        }
+
         await leader.Rest.PatchConfigAsync(new JsonObject { ["synchronous_mode"] = mode });
         var expectedStates = mode switch
         {
@@ -185,16 +225,15 @@ internal sealed class FailoverCluster : IAsyncDisposable
     /// <summary>Causes the outage, and returns the timestamp at which it began.</summary>
     private async Task<long> CauseAsync(Outage outage, TestNode leader)
     {
-        await using var load =
-            outage == Outage.CrashUnderLoad ? await PgbenchLoad.StartAndWaitAsync(leader, _cancellationToken) : null;
         var startedAt = TimeProvider.System.GetTimestamp();
         switch (outage)
         {
             case Outage.Switchover:
-                await SwitchOverAsync(leader);
+                await (_script?.RunAsync("switchover", leader) ?? SwitchOverAsync(leader));
                 break;
-            case Outage.CrashUnderLoad:
+            case Outage.Crash:
                 await CrashAsync(leader);
+                await (_script?.RunAsync("crash", leader) ?? Task.CompletedTask);
                 break;
             case Outage.HungPrimary:
                 Suspend(leader.GetPostgresProcesses());
@@ -207,11 +246,12 @@ internal sealed class FailoverCluster : IAsyncDisposable
         return startedAt;
     }
 
-    private static async Task SwitchOverAsync(TestNode leader)
+    private async Task SwitchOverAsync(TestNode leader)
     {
         // Patroni rejects the request until the member keys show that the replicas are running.
         await Eventually.HoldsAsync("the switchover succeeds", WaitTimeout, async () =>
             (await leader.Rest.PostAsync("/switchover", new JsonObject { ["leader"] = leader.Name })).StatusCode == 200
+            || (await _cluster.ReadDcsKeyAsync("leader"))?.Value != leader.Name
         );
     }
 
@@ -248,7 +288,7 @@ internal sealed class FailoverCluster : IAsyncDisposable
         }
     }
 
-    private async Task<OutageResult> MeasureRecoveryAsync(WriterClient writer, long startedAt)
+    private async Task<OutageResult> MeasureRecoveryAsync(WriterClient writer, long startedAt, bool awaitsRejoin)
     {
         try
         {
@@ -260,11 +300,31 @@ internal sealed class FailoverCluster : IAsyncDisposable
         }
 
         // A second interruption may follow, for example while the new primary waits for a synchronous standby.
-        await writer.WaitForRowsAsync(200, OutageLimit);
+        var (primary, writing) = (await FindPrimaryAsync(), writer.WaitForRowsAsync(200, OutageLimit));
+        var rejoin = awaitsRejoin ? WaitForRejoinAsync(primary) : null;
+        await writing;
         await writer.StopAsync();
-        var primary = _cluster[(await _cluster.GetWritableNodesAsync()).Single()];
         await using var connection = await primary.ConnectAsync();
         var rows = await writer.CompareAsync(connection);
-        return new OutageResult(writer.GetLongestInterruption(startedAt).Duration.TotalSeconds, rows.LostIds.Count);
+        var gap = writer.GetLongestInterruption(startedAt);
+        return new OutageResult(gap.Duration.TotalSeconds, rows.LostIds.Count)
+        {
+            RejoinSeconds = rejoin is null
+                ? null
+                : TimeProvider.System.GetElapsedTime(gap.Start, await rejoin).TotalSeconds,
+        };
+    }
+
+    /// <returns>The timestamp at which both standbys were streaming.</returns>
+    private async Task<long> WaitForRejoinAsync(TestNode primary)
+    {
+        const string Count = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'";
+        await Eventually.HoldsAsync(
+            "both standbys stream",
+            WaitTimeout,
+            async () => await primary.QueryAsync(Count) == "2",
+            _cancellationToken
+        );
+        return TimeProvider.System.GetTimestamp();
     }
 }

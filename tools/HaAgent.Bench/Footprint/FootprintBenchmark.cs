@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Reporting;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Bench.Footprint;
@@ -35,7 +36,31 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
         await using var other = patroni is null ? null : await BenchmarkCluster.StartAsync(patroni, cancellationToken);
         var benchmark = new FootprintBenchmark(other is null ? [ours] : [ours, other], cancellationToken);
         var notes = await benchmark.MeasureAsync(idleTime);
-        return new BenchmarkReport(ComparisonTable.BuildRows(ours, other), notes);
+        return new BenchmarkReport(ComparisonTable.BuildRows(ours, other), notes)
+        {
+            Chart =
+                haAgent.Dcs == TestDcsKind.Etcd
+                    ?
+                    [
+                        benchmark.BuildChartGroup(
+                            7,
+                            "CPU time a minute at rest, three nodes",
+                            IdlePeriod.TotalCpuLabel
+                        ),
+                        benchmark.BuildChartGroup(8, "etcd requests a minute at rest", IdlePeriod.CallsLabel),
+                    ]
+                    : [],
+        };
+    }
+
+    private ChartGroup BuildChartGroup(int position, string title, string label)
+    {
+        var bars =
+            from cluster in clusters
+            let result = cluster.Results.Single(result => result.Label == label)
+            let text = result.Value.ToString(result.Format, CultureInfo.InvariantCulture)
+            select new ChartBar(cluster == clusters[0] ? "HaAgent" : "Patroni", result.Value, text);
+        return new(position, title, [.. bars]);
     }
 
     /// <summary>Runs all measurements, and returns the notes to print below the result table.</summary>

@@ -3,6 +3,9 @@ namespace HaAgent.Bench.Footprint;
 /// <summary>Measures the resources that the agents of one cluster use while they receive no requests.</summary>
 internal sealed class IdlePeriod
 {
+    public const string TotalCpuLabel = "CPU time per minute, all three nodes";
+    public const string CallsLabel = "DCS calls per minute, all three nodes";
+
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     private readonly BenchmarkCluster _cluster;
@@ -33,14 +36,14 @@ internal sealed class IdlePeriod
             .. MeasureMemory(leader, guard),
             MeasureCpuTime("CPU time per minute, leader's agent and guard", leader),
             .. guard.Length > 0 ? [MeasureCpuTime("- guard only", guard)] : Array.Empty<BenchmarkResult>(),
-            MeasureCpuTime("CPU time per minute, all three nodes", now.Keys),
+            MeasureCpuTime(TotalCpuLabel, now.Keys),
             new BenchmarkResult(
                 "Wake-ups per second, leader's agent and guard",
                 leader.Sum(pid => now[pid].CountWakeUpsSince(_before[pid])) / duration.TotalSeconds,
                 "0.0"
             ),
             new BenchmarkResult("Threads, leader's agent and guard", leader.Sum(pid => now[pid].Threads), "0"),
-            new BenchmarkResult("DCS calls per minute, all three nodes", calls.Total / duration.TotalMinutes, "0.0"),
+            new BenchmarkResult(CallsLabel, calls.Total / duration.TotalMinutes, "0.0"),
         ]);
         return calls.FormatPerMinute(duration);
 

@@ -7,6 +7,8 @@ internal sealed record BenchmarkReport(IReadOnlyList<string[]> Rows, IReadOnlyLi
     /// <summary>Whether a correctness check has failed. Times are never checked.</summary>
     public bool HasFailedChecks { get; init; }
 
+    public IReadOnlyList<ChartGroup> Chart { get; init; } = [];
+
     /// <summary>Formats the report with aligned columns, for a terminal.</summary>
     public string ToPlainText()
     {
