@@ -80,6 +80,7 @@ nav:
       - Backups: operate/backup.md
       - Restores: operate/restore.md
       - DCS outages: operate/etcd-outages.md
+      - Many clusters on one etcd: operate/fleet.md
   - Configure:
       - Configuration files: configure/configuration-files.md
       - PostgreSQL parameters: configure/postgresql-parameters.md
@@ -99,6 +100,7 @@ nav:
       - Logging: reference/logs.md
       - Findings: reference/findings.md
       - Decision rules: reference/rules.md
+      - Benchmarks: reference/benchmarks.md
       - Glossary: reference/glossary.md
       - Changelog: CHANGELOG.md
   - Safety:
