@@ -41,18 +41,22 @@ internal static class PgBouncerPath
         ServiceUser.TakeOwnership(script);
         node.WriteConfiguration(node.Configuration.WithSetting("postgresql.before_stop", $"/bin/sh {script}"));
 
+        // Patroni runs the callback before the promotion has ended.
+        var psql = Path.Join(node.Configuration.BinDirectory, "psql");
+        var query =
+            $"{psql} -XAt -h {node.Configuration.RunDirectory} -p {node.Configuration.PostgresPort} -U postgres";
+        var awaitPromotion = $"until {query} -c 'SELECT pg_is_in_recovery()' | grep -q f; do sleep 0.01; done";
         var files = string.Join(' ', poolers.Select(pooler => pooler.DatabasesFile));
         var resume = SendToAll($"-c RELOAD -c 'RESUME {PgBouncerServer.Database}'");
         ClientRun.AddCallback(
             node,
-            $"sed -i 's/port=[0-9]*/port={node.Configuration.PostgresPort}/' {files}; {resume}"
+            $"sed -i 's/port=[0-9]*/port={node.Configuration.PostgresPort}/' {files}; {awaitPromotion}; {resume}"
         );
 
         string SendToAll(string commands) =>
             string.Concat(
                 from pooler in poolers
                 let directory = Path.GetDirectoryName(pooler.SocketPath)
-                let psql = Path.Join(node.Configuration.BinDirectory, "psql")
                 select $"{psql} -Xq -h {directory} -p {pooler.Port} {commands} pgbouncer pgbouncer & "
             ) + "wait";
     }
