@@ -25,7 +25,7 @@ public class LogicalSlotCommandTests
     [Fact]
     public async Task SendsAllowSlotLoss_WhenOptionIsGiven()
     {
-        await using var leader = new FakeMemberApi((200, "done"));
+        await using var leader = new FakeMemberApi((200, "noted"), (200, "done"));
         await new InProcessCtl(CreateClusterWithoutSlotCopy(leader.Url)).RunAsync(
             "switchover",
             "batman",

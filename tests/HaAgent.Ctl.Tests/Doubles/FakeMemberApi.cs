@@ -4,7 +4,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using HaAgent.Testing;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
@@ -16,8 +15,7 @@ internal sealed class FakeMemberApi : IAsyncDisposable
     /// <summary>A URL that refuses connections.</summary>
     public const string UnreachableUrl = "http://127.0.0.1:1";
 
-    // An ephemeral port may have belonged to a server that another test has stopped and still polls.
-    private readonly TcpListener _listener = new(IPAddress.Loopback, Ports.Lease());
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Queue<(int Code, string Body)> _responses;
     private readonly X509Certificate2? _certificate;
@@ -65,7 +63,6 @@ internal sealed class FakeMemberApi : IAsyncDisposable
         await _shutdown.CancelAsync();
         await _serving;
         _listener.Dispose();
-        Ports.Release(new Uri(Url).Port);
         _shutdown.Dispose();
     }
 
