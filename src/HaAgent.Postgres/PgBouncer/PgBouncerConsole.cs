@@ -180,7 +180,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     }
 
     /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
-    /// <returns>False if nothing was done, because PgBouncer is older than 1.24 or a connection has no client.</returns>
+    /// <returns>False if nothing was done, as before PgBouncer 1.24, or if a connection has no client.</returns>
     public async Task<bool> TryDisconnectObsoleteAsync(string database, CancellationToken cancellationToken)
     {
         string[] ids =

@@ -35,6 +35,7 @@ internal static class PgBouncerPath
 
     private static void AddHooks(TestNode node, PgBouncerServer[] poolers)
     {
+        var psql = Path.Join(node.Configuration.BinDirectory, "psql");
         var script = Path.Join(node.RootDirectory, "before_stop.sh");
         var pause = SendToAll($"-c 'PAUSE {PgBouncerServer.Database}'");
         File.WriteAllText(script, $"[ -e {node.DataDirectory}/standby.signal ] || {{ {pause}; }}\n");
@@ -42,7 +43,6 @@ internal static class PgBouncerPath
         node.WriteConfiguration(node.Configuration.WithSetting("postgresql.before_stop", $"/bin/sh {script}"));
 
         // Patroni runs the callback before the promotion has ended.
-        var psql = Path.Join(node.Configuration.BinDirectory, "psql");
         var query =
             $"{psql} -XAt -h {node.Configuration.RunDirectory} -p {node.Configuration.PostgresPort} -U postgres";
         var awaitPromotion = $"until {query} -c 'SELECT pg_is_in_recovery()' | grep -q f; do sleep 0.01; done";
