@@ -78,10 +78,14 @@ internal static class HousekeepingPlanner
     /// the disk. A standby that has not connected yet may need the primary's <c>pg_hba.conf</c>.
     /// </summary>
     private static bool WouldDelayCommits(NodeView view, HousekeepingTask task) =>
-        (
-            task is HousekeepingTask.Checkpoint
-            || (task is HousekeepingTask.ApplyConfiguration && view.Sql() is { WalSenders: [_, ..] })
-        ) && SyncPolicy.IsAwaitingFirstStandby(view);
+        task switch
+        {
+            HousekeepingTask.Checkpoint => SyncPolicy.IsAwaitingFirstStandby(view)
+                || SyncPolicy.IsBecomingAsynchronous(view),
+            HousekeepingTask.ApplyConfiguration => view.Sql() is { WalSenders: [_, ..] }
+                && SyncPolicy.IsAwaitingFirstStandby(view),
+            _ => false,
+        };
 
     private static HousekeepingTask.DeleteVoluntaryFailover? GetVoluntaryFailoverDeletionIfDue(NodeView view) =>
         view.HoldsLock() && view.State.LastVoluntaryFailover is { } last && !StepDownPolicy.IsTooSoon(view)

@@ -21,6 +21,7 @@ internal static class SyncPolicy
     private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan FirstStandbyProbeInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan FirstStandbyTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckpointerReloadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The longest time after a change for which the server is probed at the fast interval.</summary>
     private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
@@ -214,6 +215,16 @@ internal static class SyncPolicy
         && view.Settings.Sync.IsOn
         && view.Sql() is { InRecovery: false, SynchronousStandbyNames.Length: > 0 } sql
         && !view.State.Replication.ParsedNames.Names.Any(SyncCandidates.GetConfirmedLsns(sql).ContainsKey);
+
+    /// <summary>Returns whether the server was just promoted, and has found no synchronous standby.</summary>
+    /// <remarks>
+    /// Commits keep waiting until the checkpointer loads the empty <c>synchronous_standby_names</c>, which it does not
+    /// do during an immediate checkpoint.
+    /// </remarks>
+    public static bool IsBecomingAsynchronous(NodeView view) =>
+        view.At < view.State.Server.PromotedAt + CheckpointerReloadTimeout
+        && view.Settings.Sync.IsOn
+        && view.Sql() is { SynchronousStandbyNames: "" };
 
     /// <summary>
     /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
