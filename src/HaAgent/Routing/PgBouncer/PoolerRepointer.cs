@@ -23,6 +23,9 @@ internal sealed class PoolerRepointer(
     private static readonly TimeSpan TcpTimeoutGrace = TimeSpan.FromSeconds(5);
 
     private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
+
+    /// <summary>The databases that a reload has moved. Any other has a fixed server.</summary>
+    private readonly HashSet<string> _following = [];
     private Instant _mayReloadAt;
     private Instant _repointedAt;
     private bool _hasFileChanged;
@@ -138,7 +141,10 @@ internal sealed class PoolerRepointer(
             }
 
             (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            var before = databases.Select(database => (database.Name, database.Server));
             databases = await _console.GetDatabasesAsync(cancellationToken);
+            var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
+            _following.UnionWith(entries.Concat(moved.Select(database => database.Name)));
         }
 
         if (FindOutdatedEntry(target, entries, databases) is { } entry)
@@ -204,8 +210,9 @@ internal sealed class PoolerRepointer(
     )
     {
         var following = databases
-            .Where(database => database.Server == target.Server && !database.IsPaused && options.Selects(database.Name))
-            .Select(database => database.Name);
+            .Where(database => database.Server == target.Server && !database.IsPaused)
+            .Select(database => database.Name)
+            .Where(_following.Contains);
         var isComplete = true;
         foreach (var name in following.Intersect(await _console.GetObsoleteDatabasesAsync(cancellationToken)))
         {
