@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Client.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
@@ -74,6 +75,11 @@ internal sealed class ClusterOverview
                 OverviewStatus.Down,
                 Describe(leader)
             ),
+            var leader
+                when leader.Problem.Contains($"[{FindingCatalog.CommitsBlocked.Id}]", StringComparison.Ordinal) => (
+                OverviewStatus.Down,
+                "commits are blocked"
+            ),
             _ when _config.Modes.IsPaused => (OverviewStatus.Critical, "paused"),
             _ when !Replicas.Any(CanTakeOver) => (OverviewStatus.Critical, "no replica can take over"),
             _ when FindWarnings().FirstOrDefault() is { } warning => (OverviewStatus.Warning, warning),
@@ -108,5 +114,5 @@ internal sealed class ClusterOverview
         ];
 
     private static string Describe(ListedMember member) =>
-        $"{member.Name}: {(member.Problem is "" ? member.State : member.Problem)}";
+        $"{member.Name}: {(member.Problem is "" ? member.State : member.Problem.Split(". ")[0])}";
 }

@@ -11,12 +11,13 @@ public sealed class ClustersCommandTests
         Add("a", "members/n1", SampleClusters.ReplicaMemberJson("10.0.0.2", lsn: 96));
         Add("b", "members/n2", null);
         Add("c", "members/n2", """{"state":"start failed"}""");
-        Add("d", "members/n2", """{"haagent":{"problem":"disk full"}}""");
+        Add("d", "members/n2", """{"haagent":{"problem":"disk full. Free some space."}}""");
         Add("e", "config", """{"pause":true}""");
         Add("f", "sync", """{"leader":"n0"}""");
         ctl.WithCluster("g", new() { ["config"] = "{" });
         Add("h", "leader", null);
         Add("i", "members/n0", """{"state":"crashed"}""");
+        Add("j", "members/n0", """{"state":"running","haagent":{"problem":"no standby [commits_blocked]"}}""");
 
         var result = await ctl.RunAsync("clusters");
 
@@ -27,6 +28,7 @@ public sealed class ClustersCommandTests
             +---------+----------+--------+---------+-----------+-----+----------------------------------+
             | h       | down     |        |       3 |         2 |   0 | no leader                        |
             | i       | down     | n0     |       3 |         2 |   0 | n0: crashed                      |
+            | j       | down     | n0     |       3 |         2 |   0 | commits are blocked              |
             | g       | stopped  |        |       0 |         0 |     | no agent is running              |
             | e       | critical | n0     |       3 |         2 |   0 | paused                           |
             | f       | critical | n0     |       3 |         2 |   0 | no replica can take over         |
