@@ -35,6 +35,9 @@ internal sealed class ConsulLeaderLock(
     private static readonly string[] LeaderRecords = [DcsKeys.Status, DcsKeys.Failsafe];
 
     private readonly NodeName _self = connection.Client.Options.Self;
+
+    /// <summary>The sessions that the current acquisition has used. A change of <c>ttl</c> adds one.</summary>
+    private readonly HashSet<LeaseId> _attemptedSessions = [];
     private volatile StoredKey? _heldKey;
 
     /// <summary>Returns why the lock cannot be taken with these keys and this session, or null if it can.</summary>
@@ -138,7 +141,7 @@ internal sealed class ConsulLeaderLock(
             return LeaseResult.NotHeld($"the leader key contains '{PrintableText.Excerpt(key.Value)}'");
         }
 
-        return key.Lease == sessionId
+        return key.Lease == sessionId || _attemptedSessions.Contains(key.Lease)
             ? null
             : LeaseResult.NotHeld($"the leader key is not locked by session {sessionId}");
     }
@@ -190,6 +193,7 @@ internal sealed class ConsulLeaderLock(
     private Task<LeaseResult> StartTenureAsync(DcsCall call, Precondition precondition)
     {
         _heldKey = null;
+        _attemptedSessions.Clear();
         return TakeAsync(rewritesKey: true, call, precondition);
     }
 
@@ -263,6 +267,7 @@ internal sealed class ConsulLeaderLock(
         }
 
         ownership.AddOwnLease(current.Id);
+        _attemptedSessions.Add(current.Id);
         var sentAt = connection.Now;
         var commit = await keys.CommitAsync(transaction, call);
         if (commit.Value is { IsSessionInvalid: true })
