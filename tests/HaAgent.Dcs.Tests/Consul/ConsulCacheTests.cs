@@ -1,6 +1,7 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Dcs.Sessions;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Tests.Consul;
@@ -8,7 +9,7 @@ namespace HaAgent.Dcs.Tests.Consul;
 /// <summary>Tests the orders of responses that a real Consul produces only by chance, or only after minutes.</summary>
 public sealed class ConsulCacheTests
 {
-    private readonly ConsulCache _cache = new(new NodeName("a"), new(CacheTiming.Default, TimeProvider.System), () =>
+    private readonly ListingCache _cache = new(new NodeName("a"), new(CacheTiming.Default, TimeProvider.System), () =>
         default
     );
 
@@ -73,8 +74,8 @@ public sealed class ConsulCacheTests
     public void ParsesDurations(string text, double? seconds) =>
         Assert.Equal(seconds, GoDuration.Parse(text)?.TotalSeconds);
 
-    private static ConsulListing List(long index, params (string Name, long Version)[] keys) =>
-        ConsulListing.Create(index, keys.Select(key => new KvEntryJson(key.Name, 0, 1, key.Version)), prefix: "");
+    private static KeyListing List(long index, params (string Name, long Version)[] keys) =>
+        ConsulKeyStore.ToListing(index, keys.Select(key => new KvEntryJson(key.Name, 0, 1, key.Version)), prefix: "");
 
-    private bool Apply(ConsulListing read, ConsulListing basis) => _cache.ApplyLinearizable(read, basis, default);
+    private bool Apply(KeyListing read, KeyListing basis) => _cache.ApplyLinearizable(read, basis, default);
 }

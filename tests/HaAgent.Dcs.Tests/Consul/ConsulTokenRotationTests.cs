@@ -2,6 +2,7 @@ using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Sessions;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Dcs.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -80,12 +81,12 @@ public sealed class ConsulTokenRotationTests(SharedSecureConsul consul)
         Assert.Equal("b", (await keys.RefreshAsync(Call)).Value?.Leader?.Value);
     }
 
-    private Task<ConsulResult<ConsulListing>> ReadWithDelayedResponseAsync(ConsulConnection connection)
+    private Task<ConsulResult<KeyListing>> ReadWithDelayedResponseAsync(ConsulConnection connection)
     {
         var (keys, call) = (new ConsulKeyStore(connection), Call);
         return connection.RetryAsync(AttemptAsync, call);
 
-        async Task<ConsulResult<ConsulListing>> AttemptAsync()
+        async Task<ConsulResult<KeyListing>> AttemptAsync()
         {
             var result = await keys.RefreshAsync(call);
             await _responsesReleased.Task;

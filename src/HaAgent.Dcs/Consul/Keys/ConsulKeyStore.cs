@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Records;
+using HaAgent.Dcs.Sessions;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
@@ -24,15 +26,37 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     private readonly string _prefix = connection.Client.Options.Keys.Prefix.TrimStart('/');
     private readonly NodeName _self = connection.Client.Options.Self;
 
-    public ConsulCache Cache { get; } = new(connection.Client.Options.Self, connection.Freshness, () => connection.Now);
+    public ListingCache Cache { get; } =
+        new(connection.Client.Options.Self, connection.Freshness, () => connection.Now);
+
+    /// <summary>Converts the keys of a response. If a key occurs more than once, its last occurrence counts.</summary>
+    public static KeyListing ToListing(long index, IEnumerable<KvEntryJson> entries, string prefix)
+    {
+        var byName = ImmutableDictionary.CreateBuilder<string, ListedKey>(StringComparer.Ordinal);
+        foreach (var entry in entries.Where(entry => entry.Key.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            var name = entry.Key[prefix.Length..];
+            var session = LeaseId.FromText(entry.Session);
+            var key = new StoredKey(
+                name,
+                StoredText.Decode(entry.Value),
+                entry.ModifyIndex,
+                entry.CreateIndex,
+                session
+            );
+            byName[name] = new ListedKey(key, entry.Flags);
+        }
+
+        return new KeyListing(index, byName.ToImmutable());
+    }
 
     public ConsulTransaction Begin() => new(_prefix);
 
     /// <summary>Returns the keys as an applied transaction has left them, if it has written a key.</summary>
-    public ConsulListing GetResultingKeys(ConsulTransaction transaction, ConsulCommit commit)
+    public KeyListing GetResultingKeys(ConsulTransaction transaction, ConsulCommit commit)
     {
         var index = commit.Entries.Select(entry => entry.ModifyIndex).DefaultIfEmpty().Max();
-        var all = ConsulListing.Create(index, commit.Entries, _prefix);
+        var all = ToListing(index, commit.Entries, _prefix);
 
         // The results of the checks precede the listing, and include keys that the transaction then deleted.
         return all with
@@ -63,13 +87,13 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             return entries.Error;
         }
 
-        var listing = ConsulListing.Create(index: 0, entries.Value.OfType<KvEntryJson>(), prefix);
+        var listing = ToListing(index: 0, entries.Value.OfType<KvEntryJson>(), prefix);
         return listing.Entries.Values.Select(entry => entry.Key).ToArray();
     }
 
     /// <summary>Reads all keys with one consistent read.</summary>
     /// <returns>A listing that contains every write that was committed before this call.</returns>
-    public async Task<ConsulResult<ConsulListing>> RefreshAsync(DcsCall call)
+    public async Task<ConsulResult<KeyListing>> RefreshAsync(DcsCall call)
     {
         var start = StartRequest();
         var read = await ParseListingAsync(await connection.SendAsync(CreateRead("&consistent"), call), start, call);
@@ -186,7 +210,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             }
 
             var entry = read.Value.Entries.GetValueOrDefault(name);
-            if (value is null ? mayBeApplied && entry is null : entry?.Flags == transaction.WriteId)
+            if (value is null ? mayBeApplied && entry is null : entry?.Tag == transaction.WriteId)
             {
                 return WriteOutcome.Written;
             }
@@ -241,11 +265,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             .ToRequest();
     }
 
-    private async Task<ConsulResult<ConsulListing>> ParseListingAsync(
-        ConsulReply reply,
-        RequestStart start,
-        DcsCall call
-    )
+    private async Task<ConsulResult<KeyListing>> ParseListingAsync(ConsulReply reply, RequestStart start, DcsCall call)
     {
         var isEmpty = reply is { IsSuccess: true, Status: HttpStatusCode.NotFound };
         var entries = isEmpty ? Array.Empty<KvEntryJson>() : reply.Parse(ConsulJson.Default.KvEntryJsonArray);
@@ -260,7 +280,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             return ConsulError.NotConsul;
         }
 
-        var read = ConsulListing.Create(index, entries.Value, _prefix);
+        var read = ToListing(index, entries.Value, _prefix);
         return await CheckNoKeyIsHiddenAsync(read, start.Basis.Entries.Keys, start.Token, call) is { } error
             ? error
             : read;
@@ -290,7 +310,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     /// empty cluster. A check of a key's index in a transaction is denied instead.
     /// </remarks>
     private async Task<ConsulError?> CheckNoKeyIsHiddenAsync(
-        ConsulListing read,
+        KeyListing read,
         IEnumerable<string> expectedNames,
         ConsulToken? listedWith,
         DcsCall call
@@ -307,5 +327,5 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
     }
 
     /// <summary>The state just before a request is sent, which is needed to interpret its listing.</summary>
-    private readonly record struct RequestStart(ConsulListing Basis, Instant SentAt, ConsulToken? Token);
+    private readonly record struct RequestStart(KeyListing Basis, Instant SentAt, ConsulToken? Token);
 }

@@ -1,5 +1,5 @@
 using HaAgent.Dcs.Consul.Client;
-using HaAgent.Dcs.Consul.Keys;
+using HaAgent.Dcs.Sessions;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
@@ -10,7 +10,7 @@ namespace HaAgent.Dcs.Consul.Locking;
 /// Detects that another process renews a session. Consul does not report how long a session has left, so the proof is
 /// a changing <see cref="RenewalRecord"/>, or that the session outlives its expiry. Calls must not overlap.
 /// </summary>
-internal sealed class ConsulSessionObserver(ConsulConnection connection, ConsulCache cache)
+internal sealed class ConsulSessionObserver(ConsulConnection connection, ListingCache cache)
 {
     /// <summary>
     /// One request of a dead agent may still change the renewal key. A second one cannot, because each requires the

@@ -2,16 +2,16 @@ using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Records;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Dcs.Consul.Keys;
+namespace HaAgent.Dcs.Sessions;
 
 /// <summary>
-/// Keeps the newest of the listings that concurrent requests return, and detects that Consul has lost data.
+/// Keeps the newest of the listings that concurrent requests return, and detects that the DCS has lost data.
 /// Thread-safe.
 /// </summary>
-internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<Instant> getNow)
+internal sealed class ListingCache(NodeName self, CacheFreshness freshness, Func<Instant> getNow)
 {
     private readonly Lock _lock = new();
-    private volatile ConsulListing _current = ConsulListing.Empty;
+    private volatile KeyListing _current = KeyListing.Empty;
     private volatile RenewalRecord? _lastRenewal;
     private long _sequence;
 
@@ -19,7 +19,7 @@ internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<
     public KeyCache Keys { get; } = new(self);
 
     /// <summary>The newest listing; empty while <see cref="ConfirmedAt"/> is null.</summary>
-    public ConsulListing Current => _current;
+    public KeyListing Current => _current;
 
     /// <summary>
     /// The last renewal of the leader lock, at least as new as <see cref="Current"/>; null if none is known.
@@ -34,7 +34,7 @@ internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<
     /// <summary>Stores the result of a consistent read or of a transaction.</summary>
     /// <param name="basis">The value of <see cref="Current"/> when the request was sent.</param>
     /// <returns>False if the listing was ignored, because it may be from before a restore.</returns>
-    public bool ApplyLinearizable(ConsulListing read, ConsulListing basis, Instant sentAt)
+    public bool ApplyLinearizable(KeyListing read, KeyListing basis, Instant sentAt)
     {
         lock (_lock)
         {
@@ -63,7 +63,7 @@ internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<
     /// <summary>Stores the result of a read that may be stale, provided that it advances the cache.</summary>
     /// <inheritdoc cref="ApplyLinearizable" path="/param"/>
     /// <returns>False if the listing contradicts the cache. Only a consistent read can show which is right.</returns>
-    public bool ApplyStale(ConsulListing read, ConsulListing basis)
+    public bool ApplyStale(KeyListing read, KeyListing basis)
     {
         lock (_lock)
         {
@@ -83,7 +83,7 @@ internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<
         return true;
     }
 
-    private void Replace(ConsulListing next)
+    private void Replace(KeyListing next)
     {
         _lastRenewal = RenewalRecord.Observe(_lastRenewal, _current, next, getNow());
         _current = next;
@@ -93,7 +93,7 @@ internal sealed class ConsulCache(NodeName self, CacheFreshness freshness, Func<
     /// <summary>Passes the newest listing to <see cref="Keys"/>, which raises its events outside of the lock.</summary>
     private void Publish()
     {
-        ConsulListing listing;
+        KeyListing listing;
         long sequence;
         lock (_lock)
         {

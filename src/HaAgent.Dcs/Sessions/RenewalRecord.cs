@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Records;
@@ -5,7 +6,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Dcs.Consul.Keys;
+namespace HaAgent.Dcs.Sessions;
 
 /// <summary>
 /// The key <c>haagent/renewal</c>, which the leader rewrites with every renewal. It is not attached to a session, so it
@@ -24,19 +25,27 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
     /// <summary>The latest time at which the leader's write authority ends, on the clock of this process.</summary>
     public Instant EndsAt => SeenAt + Guarantee;
 
-    public static string Format(NodeName member, LeaseId session, TimeSpan guarantee) =>
+    /// <param name="firstRevision">The start of the tenure, for a DCS that must recreate the leader key.</param>
+    public static string Format(NodeName member, LeaseId session, TimeSpan guarantee, long? firstRevision = null) =>
         new JsonObject
         {
             ["member"] = member.Value,
             ["session"] = session.ToString(),
             ["seconds"] = guarantee.TotalSeconds,
-        }.ToJsonString();
+            ["since"] = firstRevision,
+        }
+            .WithoutNulls()
+            .ToJsonString();
+
+    /// <summary>Returns the recorded start of the tenure; null unless that session has written the record.</summary>
+    public static long? FindFirstRevision(StoredKey? key, LeaseId session) =>
+        JsonInput.Parse(key?.Value) is var record && ReadSession(record) == session ? record.GetInteger("since") : null;
 
     /// <summary>
     /// Returns the last renewal once <paramref name="next"/> has replaced <paramref name="previous"/>.
     /// </summary>
     /// <returns>Null if no renewal is known, or if the first one that is seen precedes a Patroni leader.</returns>
-    public static RenewalRecord? Observe(RenewalRecord? last, ConsulListing previous, ConsulListing next, Instant now)
+    public static RenewalRecord? Observe(RenewalRecord? last, KeyListing previous, KeyListing next, Instant now)
     {
         if (next.Find(KeyName) == previous.Find(KeyName))
         {
@@ -55,6 +64,12 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
         return next.Leader is { Lease.IsNone: false } leader && leader.Lease != seen?.Session ? null : seen;
     }
 
+    /// <summary>Consul's IDs are UUIDs, and ZooKeeper's are numbers.</summary>
+    private static LeaseId ReadSession(JsonElement record) =>
+        long.TryParse(record.GetText("session"), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number)
+            ? LeaseId.FromNumber(number)
+            : LeaseId.FromText(record.GetText("session"));
+
     private static RenewalRecord? Parse(StoredKey? key, Instant now)
     {
         var record = JsonInput.Parse(key?.Value);
@@ -65,7 +80,7 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
 
         return new(
             record.GetNodeName("member"),
-            LeaseId.FromText(record.GetText("session")),
+            ReadSession(record),
             TimeSpan.FromSeconds(Math.Clamp(seconds.GetDouble(), 0, MaxGuarantee.TotalSeconds)),
             now
         );
