@@ -55,6 +55,11 @@ need_consul() {
   need debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg
 }
 
+need_zookeeper() {
+  need default-jre-headless java
+  need libzookeeper-java /usr/share/java/zookeeper.jar
+}
+
 need_cluster() {
   need_postgresql
   need etcd-server etcd
@@ -68,7 +73,7 @@ need_cluster() {
 need_demo() {
   need_postgresql
   need haproxy haproxy
-  [[ $* == *consul* ]] || need etcd-server etcd
+  [[ $* == *consul* || $* == *zookeeper* ]] || need etcd-server etcd
   [[ "$* ${HAAGENT_TEST_DCS:-}" != *consul* ]] || need_consul
   [[ $* != *--switchover* ]] || need pgbouncer pgbouncer
   [[ $* != *--native* ]] || need_linker
@@ -170,6 +175,7 @@ find_missing_packages() {
   # The terminator ";;&" continues with the next patterns, because most verbs need several groups of packages.
   case "$* " in
     *' --help '* | *' -h '*) ;;
+    'test --all '* | 'e2e '* | 'integration '* | *zookeeper*) need_zookeeper ;;&
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;

@@ -136,7 +136,7 @@ internal static class BuildCommandLine
         {
             Description = "The DCS of the clusters.",
             DefaultValueFactory = _ => Environment.GetEnvironmentVariable(Suites.DcsVariable) ?? "etcd",
-        }.AcceptOnlyFromAmong("etcd", "consul");
+        }.AcceptOnlyFromAmong("etcd", "consul", "zookeeper");
 
     private static Command CreateTestVerb(TierVerbs tiers)
     {
@@ -292,7 +292,7 @@ internal static class BuildCommandLine
             Compare the write gaps of switchovers and failovers with those of Patroni.
               --ours       omit Patroni
               --rounds N   measure each case N times instead of 5
-              --dcs LIST   use etcd (default), consul, or etcd,consul
+              --dcs LIST   use etcd (default), consul, zookeeper, or a list such as etcd,consul
               --only TEXT  measure only the cases whose name contains TEXT
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """

@@ -7,6 +7,8 @@ using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Kubernetes;
 using HaAgent.Dcs.Kubernetes.Options;
 using HaAgent.Dcs.Settings;
+using HaAgent.Dcs.ZooKeeper;
+using HaAgent.Dcs.ZooKeeper.Options;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs;
@@ -21,6 +23,7 @@ public static class DcsFactory
         .. DcsSchema.Mount(EtcdSchema.Section, "etcd3"),
         .. DcsSchema.Mount(EtcdSchema.Section, "etcd"),
         KubernetesSchema.Section,
+        .. DcsSchema.Mount(ZooKeeperSchema.Section, ZooKeeperOptions.SectionName),
     ];
 
     /// <summary>
@@ -34,6 +37,7 @@ public static class DcsFactory
         {
             ConsulOptions.SectionName => ConsulOptions.ReadEndpoints(section),
             KubernetesOptions.SectionName => (KubernetesSchema.Context, []),
+            ZooKeeperOptions.SectionName => (ZooKeeperSchema.Hosts, ZooKeeperOptions.ReadHosts(section).Servers),
             _ => EtcdOptions.ReadEndpoints(section),
         };
         return (source, source == EtcdSchema.Srv ? [] : urls);
@@ -60,6 +64,9 @@ public static class DcsFactory
             "etcd" or "etcd3" => new EtcdBackend(EtcdOptions.Read(section, scope, @namespace, memberName, sectionName)),
             ConsulOptions.SectionName => new ConsulBackend(ConsulOptions.Read(section, scope, @namespace, memberName)),
             KubernetesOptions.SectionName => new KubernetesBackend(new(section, scope, memberName)),
+            ZooKeeperOptions.SectionName => new ZooKeeperBackend(
+                ZooKeeperOptions.Read(section, scope, @namespace, memberName)
+            ),
             _ => throw new ConfigurationException(sectionName, null, "is not a DCS that this version supports."),
         };
 }

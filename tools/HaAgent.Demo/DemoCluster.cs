@@ -22,7 +22,12 @@ internal static class DemoCluster
             PreferredPorts = new PreferredPorts(
                 Rest: 8008,
                 Postgres: 5432,
-                Dcs: dcs == TestDcsKind.Consul ? 8500 : 2379,
+                Dcs: dcs switch
+                {
+                    TestDcsKind.Consul => 8500,
+                    TestDcsKind.ZooKeeper => 2181,
+                    _ => 2379,
+                },
                 new HaProxyPorts(Write: 5000, Read: 5001, Stats: 7000),
                 Web: 8080
             ),

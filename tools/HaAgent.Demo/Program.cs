@@ -16,7 +16,7 @@ TestDcsKind? selectedDcs = args.Where(argument => argument != mode).ToArray() sw
 };
 if (selectedDcs is not { } dcs)
 {
-    Console.Error.WriteLine("Usage: demo [--failover | --switchover] [--dcs etcd|consul]");
+    Console.Error.WriteLine("Usage: demo [--failover | --switchover] [--dcs etcd|consul|zookeeper]");
     return 2;
 }
 

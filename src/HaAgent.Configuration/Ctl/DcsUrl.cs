@@ -37,6 +37,10 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         .. Setting.GetSecretKeys("password"),
         .. Setting.GetSecretKeys("token"),
         "dc",
+        "use_ssl",
+        "auth_data",
+        "set_acls",
+        .. Setting.GetSecretKeys("key_password"),
     ];
 
     /// <summary>
@@ -83,7 +87,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         }
 
         // If the replaced section used TLS, keep TLS. Otherwise the preserved secret would be sent in plaintext.
-        if (UsesTls(root[Scheme] as JsonObject))
+        if (Scheme != DcsSections.ZooKeeper && UsesTls(root[Scheme] as JsonObject))
         {
             section[Scheme == DcsSections.Consul ? "scheme" : "protocol"] = Uri.UriSchemeHttps;
         }
@@ -93,7 +97,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             root.Remove(name);
         }
 
-        section["host"] =
+        section[Scheme == DcsSections.ZooKeeper ? "hosts" : "host"] =
             (Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)
             + ":"
             + Port.ToString(CultureInfo.InvariantCulture);

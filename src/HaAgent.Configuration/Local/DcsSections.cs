@@ -10,6 +10,7 @@ public static class DcsSections
 {
     public const string Consul = "consul";
     public const string Kubernetes = "kubernetes";
+    public const string ZooKeeper = "zookeeper";
 
     /// <summary>
     /// The section names of all DCS types that Patroni supports. HaAgent supports only those in
@@ -27,7 +28,7 @@ public static class DcsSections
     ];
 
     /// <summary>The supported sections. As in Patroni, the first one that is configured is used.</summary>
-    public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3", Kubernetes];
+    public static readonly ImmutableArray<string> Supported = [Consul, "etcd", "etcd3", Kubernetes, ZooKeeper];
 
     /// <summary>Returns the first supported section that exists and is not empty.</summary>
     /// <exception cref="ConfigurationException">
@@ -101,7 +102,13 @@ public static class DcsSections
     }
 
     /// <summary>Returns the dotted path of the secret in a supported section, such as <c>consul.token</c>.</summary>
-    public static string GetSecretPath(string name) => name == Consul ? "consul.token" : $"{name}.password";
+    public static string GetSecretPath(string name) =>
+        name switch
+        {
+            Consul => "consul.token",
+            ZooKeeper => "zookeeper.key_password",
+            _ => $"{name}.password",
+        };
 
     /// <summary>Returns whether the section exists and is not empty.</summary>
     /// <remarks>

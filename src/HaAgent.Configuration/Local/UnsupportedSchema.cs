@@ -11,7 +11,7 @@ namespace HaAgent.Configuration.Local;
 public static class UnsupportedSchema
 {
     private const string OtherDcs =
-        "this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those.";
+        "this version supports only etcd, Consul, Kubernetes and ZooKeeper as the DCS. See docs/operate/change-dcs.md.";
 
     public static readonly SettingSection[] Sections =
     [
@@ -22,7 +22,6 @@ public static class UnsupportedSchema
         ),
         Refuse("exhibitor", "hosts port", OtherDcs),
         Refuse("raft", "self_addr bind_addr partner_addrs data_dir password", OtherDcs),
-        Refuse("zookeeper", "hosts", OtherDcs),
     ];
 
     private static SettingSection Refuse(string name, string keys, string remedy)

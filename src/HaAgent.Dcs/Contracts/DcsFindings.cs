@@ -142,7 +142,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsNoTls.Warning(
                 $"the connections to {name} do not use TLS",
                 evidence: null,
-                $"Give {name} a certificate, and use https in the members' configuration files.",
+                $"Give {name} a certificate, and turn on TLS in the members' configuration files.",
                 _command
             );
         }

@@ -14,7 +14,11 @@ internal sealed class DcsTls
     /// <summary>Loads the PEM files of the section. Without <c>cacert</c>, the system's trust store is used.</summary>
     /// <param name="verifiesServer">As in Patroni, a configured CA is enforced even if this is false.</param>
     /// <exception cref="HaAgent.Model.Settings.ConfigurationException">A file is unreadable or malformed.</exception>
-    public DcsTls(SettingValues section, bool verifiesServer = true)
+    public DcsTls(
+        SettingValues section,
+        bool verifiesServer = true,
+        (string? Setting, string? Value) keyPassword = default
+    )
     {
         var authorities = DcsSchema.ReadFile(DcsSchema.CaFile, section);
         var certificate = DcsSchema.ReadFile(DcsSchema.Certificate, section);
@@ -26,7 +30,7 @@ internal sealed class DcsTls
 
         _current = new Credentials(
             authorities is null ? null : PemFiles.LoadAuthorities(authorities),
-            certificate is null ? null : PemFiles.LoadCertificateWithKey(certificate, key),
+            certificate is null ? null : PemFiles.LoadCertificateWithKey(certificate, key, keyPassword),
             verifiesServer || authorities is not null
         );
     }

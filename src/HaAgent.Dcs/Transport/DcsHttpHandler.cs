@@ -67,7 +67,8 @@ internal static class DcsHttpHandler
         }
     }
 
-    private static async ValueTask<Stream> ConnectAsync(
+    /// <summary>Opens a TCP connection to a server of the DCS.</summary>
+    public static async ValueTask<Stream> ConnectAsync(
         DnsEndPoint server,
         TimeSpan timeout,
         CancellationToken cancellationToken

@@ -16,8 +16,12 @@ public sealed record LeaseTerms(int ExpiryFactor, TimeSpan MinLeaseTtl)
     /// <summary>The shortest guarantees that any backend may give. The safety proof is checked for them too.</summary>
     public static readonly LeaseTerms Weakest = new(2, TimingLimits.Minimums.Ttl);
 
-    /// <summary>Returns the TTL that the agent requests for its lease.</summary>
-    public TimeSpan GetLeaseTtl(TimeSpan ttl) => ttl / ExpiryFactor > MinLeaseTtl ? ttl / ExpiryFactor : MinLeaseTtl;
+    /// <summary>The longest TTL that the DCS grants.</summary>
+    public TimeSpan MaxLeaseTtl { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>Returns the TTL of the agent's lease.</summary>
+    public TimeSpan GetLeaseTtl(TimeSpan ttl) =>
+        TimeSpan.FromTicks(Math.Clamp((ttl / ExpiryFactor).Ticks, MinLeaseTtl.Ticks, MaxLeaseTtl.Ticks));
 
     /// <summary>
     /// Returns for how long after a renewal the leader may rely on its lease. The result is at most <c>ttl</c>, because
@@ -25,6 +29,6 @@ public sealed record LeaseTerms(int ExpiryFactor, TimeSpan MinLeaseTtl)
     /// </summary>
     public TimeSpan GetGuarantee(TimeSpan ttl) => GetLeaseTtl(ttl) < ttl ? GetLeaseTtl(ttl) : ttl;
 
-    /// <summary>Returns how long after its last renewal a lease normally expires; at least <c>ttl</c>.</summary>
+    /// <summary>Returns how long after its last renewal a lease normally expires.</summary>
     public TimeSpan GetExpiry(TimeSpan ttl) => GetLeaseTtl(ttl) * ExpiryFactor;
 }

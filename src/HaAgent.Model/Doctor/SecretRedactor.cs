@@ -235,7 +235,7 @@ public sealed partial class SecretRedactor(SettingSchema? schema = null)
     [GeneratedRegex(@"command\z|\A(pre_promote|before_stop|post_bootstrap|post_init)\z", AnyCase)]
     private static partial Regex CommandKey();
 
-    [GeneratedRegex(@"headers\z|\Aauth\z", AnyCase)]
+    [GeneratedRegex(@"headers\z|\Aauth\z|\Aauth_data\z", AnyCase)]
     private static partial Regex SecretSection();
 
     [GeneratedRegex(@"\A(on|off|true|false|yes|no|-?[0-9]{1,12}(\.[0-9]+)? ?([kMGT]?B?|[mu]?s|min|h|d))?\z", AnyCase)]

@@ -52,6 +52,7 @@ public sealed class AdviceCommands(string scope, NodeName member)
         product switch
         {
             "Consul" => "consul members",
+            "ZooKeeper" => "zkServer.sh status",
             "Kubernetes" => "kubectl get --raw '/readyz?verbose'",
             _ => "etcdctl endpoint status --cluster -w table",
         };

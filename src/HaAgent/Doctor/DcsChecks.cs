@@ -54,13 +54,16 @@ internal static class DcsChecks
 
         var ttl = Enumerable
             .InfiniteSequence((int)timing.Ttl.TotalSeconds, 1)
-            .First(seconds => GetTolerance(TimeSpan.FromSeconds(seconds)) >= timing.RetryTimeout);
+            .TakeWhile(seconds => seconds <= terms.MaxLeaseTtl.TotalSeconds)
+            .FirstOrDefault(seconds => GetTolerance(TimeSpan.FromSeconds(seconds)) >= timing.RetryTimeout);
         var (wanted, actual) = (timing.RetryTimeout.TotalSeconds, GetTolerance(timing.Ttl).TotalSeconds);
         yield return FindingCatalog.DcsRetryTimeout.Warning(
             "retry_timeout is longer than the DCS outage that the primary survives",
             $"it is {FormatSeconds(wanted)}, but the primary may be fenced after {FormatSeconds(actual)}",
-            "Raise ttl, which also delays a failover, or turn on failsafe_mode.",
-            commands.SetSetting("ttl", $"{ttl}")
+            ttl == 0
+                ? "Raise the longest session timeout of the DCS, or turn on failsafe_mode."
+                : "Raise ttl, which also delays a failover, or turn on failsafe_mode.",
+            ttl == 0 ? commands.SetSetting("failsafe_mode", "true") : commands.SetSetting("ttl", $"{ttl}")
         );
 
         TimeSpan GetTolerance(TimeSpan value) => LeaseTimes.FitTiming(timing with { Ttl = value }, terms).RetryTimeout;

@@ -44,6 +44,7 @@ internal static class LoggerNames
             "patroni.api" => "HaAgent.Rest",
             "patroni.dcs"
             or "patroni.dcs.consul"
+            or "patroni.dcs.zookeeper"
             or "patroni.dcs.etcd"
             or "patroni.dcs.etcd3"
             or "patroni.dcs.kubernetes" => "HaAgent.Dcs",

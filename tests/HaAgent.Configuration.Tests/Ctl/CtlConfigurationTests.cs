@@ -86,7 +86,7 @@ public sealed class CtlConfigurationTests : IDisposable
             )
         );
         Assert.StartsWith(
-            "Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3, kubernetes\n",
+            "Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3, kubernetes, zookeeper\n",
             error.Message,
             StringComparison.Ordinal
         );

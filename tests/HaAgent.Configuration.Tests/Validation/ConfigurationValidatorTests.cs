@@ -174,7 +174,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
     )]
     [InlineData(
         "raft: {data_dir: a}",
-        "raft: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
+        "raft: this version supports only etcd, Consul, Kubernetes and ZooKeeper as the DCS. See docs/operate/change-dcs.md."
     )]
     public async Task ReportsOneLinePerProblem(string invalidYaml, string line) =>
         Assert.Equal([line], await ValidateAsync(invalidYaml));
@@ -209,6 +209,7 @@ public sealed class ConfigurationValidatorTests : IDisposable
                 "etcd  is not defined.",
                 "etcd3  is not defined.",
                 "kubernetes  is not defined.",
+                "zookeeper  is not defined.",
             ],
             await ValidateAsync("etcd3: null")
         );

@@ -13,16 +13,12 @@ public class UnsupportedSettingsTests
         "citus: this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."
     )]
     [InlineData(
-        "zookeeper: {hosts: [a]}",
-        "zookeeper: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
-    )]
-    [InlineData(
         "exhibitor: {hosts: [a]}",
-        "exhibitor: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
+        "exhibitor: this version supports only etcd, Consul, Kubernetes and ZooKeeper as the DCS. See docs/operate/change-dcs.md."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version supports only etcd, Consul and Kubernetes as the DCS. Replace the section with one of those."
+        "raft: this version supports only etcd, Consul, Kubernetes and ZooKeeper as the DCS. See docs/operate/change-dcs.md."
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",

@@ -7,7 +7,7 @@ namespace HaAgent.Ctl.Tests.Settings;
 public sealed class ConfiguredSourcesTests : IDisposable
 {
     private const string NoDcsError =
-        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3, kubernetes\n"
+        "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: consul, etcd, etcd3, kubernetes, zookeeper\n"
         + "The configuration has no DCS section: add an etcd3 section with hosts or a consul section with host, or use --dcs-url etcd3://HOST:2379 or consul://HOST:8500.\n";
 
     private readonly CtlTestDirectory _directory = new();
@@ -53,7 +53,7 @@ public sealed class ConfiguredSourcesTests : IDisposable
 
     [Theory]
     [InlineData("consul: {}", "The consul section is empty:")]
-    [InlineData("zookeeper: {hosts: ['127.0.0.1:2181']}\nraft: {data_dir: a}", "uses raft and zookeeper,")]
+    [InlineData("exhibitor: {hosts: ['127.0.0.1:2181']}\nraft: {data_dir: a}", "uses exhibitor and raft,")]
     [InlineData("etcd3: {}", "The etcd3 section is empty:")]
     public async Task SuggestsFix_WhenDcsIsUnsupported(string section, string expected)
     {
@@ -117,11 +117,11 @@ public sealed class ConfiguredSourcesTests : IDisposable
     [Fact]
     public async Task DcsUrlOverridesConfiguredDcs()
     {
-        var result = await RunAsync("-d", "zookeeper://x", "list", "batman");
-        Assert.Contains("uses zookeeper,", result.Error, Ordinal);
-        _environment["DCS_URL"] = "zookeeper://y";
+        var result = await RunAsync("-d", "exhibitor://x", "list", "batman");
+        Assert.Contains("uses exhibitor,", result.Error, Ordinal);
+        _environment["DCS_URL"] = "exhibitor://y";
         _environment["PATRONI_ETCD3_HOST"] = "localhost";
-        Assert.Contains("uses zookeeper,", (await RunAsync("list", "batman")).Error, Ordinal);
+        Assert.Contains("uses exhibitor,", (await RunAsync("list", "batman")).Error, Ordinal);
     }
 
     public void Dispose() => _directory.Dispose();

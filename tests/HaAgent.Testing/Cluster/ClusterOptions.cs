@@ -32,6 +32,9 @@ public sealed record ClusterOptions
     /// <summary>The number of etcd members or Consul servers: 1 or 3.</summary>
     public int DcsMembers { get; init; } = 1;
 
+    /// <summary>The host of each etcd or ZooKeeper server; null to run them beside the test.</summary>
+    public IReadOnlyList<TestHost>? DcsHosts { get; init; }
+
     /// <summary>The options of Consul. The cluster sets the number of servers, their address and directory.</summary>
     public ConsulSetup Consul { get; init; } = new();
 

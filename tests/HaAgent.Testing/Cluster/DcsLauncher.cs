@@ -1,6 +1,7 @@
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
+using HaAgent.Testing.ZooKeeper;
 
 namespace HaAgent.Testing.Cluster;
 
@@ -17,10 +18,18 @@ public static class DcsLauncher
             return await StartConsulAsync(options, directory, address);
         }
 
+        if (options.Dcs == TestDcsKind.ZooKeeper)
+        {
+            return await ZooKeeperServers.StartAsync(
+                new(options.DcsMembers, address, options.DcsHosts, options.PreferredPorts.Dcs)
+            );
+        }
+
         return await EtcdServers.StartAsync(
             new EtcdSetup
             {
                 Members = options.DcsMembers,
+                Hosts = options.DcsHosts,
                 RootDirectory = directory,
                 FirstPort = options.PreferredPorts.Dcs,
                 Address = address,

@@ -5,6 +5,7 @@ public enum TestDcsKind
 {
     Etcd,
     Consul,
+    ZooKeeper,
 }
 
 /// <summary>Selects the DCS of the clusters whose tests do not depend on a particular one.</summary>
@@ -19,18 +20,21 @@ public static class TestDcs
         {
             null or "" => TestDcsKind.Etcd,
             var name => Parse(name)
-                ?? throw new InvalidOperationException($"{Variable} is \"{name}\". Set it to etcd or consul."),
+                ?? throw new InvalidOperationException(
+                    $"{Variable} is \"{name}\". Set it to etcd, consul or zookeeper."
+                ),
         };
 
-    /// <summary>Parses <c>etcd</c> or <c>consul</c>. Returns null for any other text.</summary>
+    /// <summary>Parses a name such as <c>etcd</c>. Returns null for any other text.</summary>
     public static TestDcsKind? Parse(string name) =>
         name switch
         {
             "etcd" => TestDcsKind.Etcd,
             "consul" => TestDcsKind.Consul,
+            "zookeeper" => TestDcsKind.ZooKeeper,
             _ => null,
         };
 
     /// <summary>Returns the name by which the agent's messages refer to a DCS.</summary>
-    public static string GetName(this TestDcsKind kind) => kind == TestDcsKind.Consul ? "Consul" : "etcd";
+    public static string GetName(this TestDcsKind kind) => kind == TestDcsKind.Etcd ? "etcd" : $"{kind}";
 }

@@ -81,6 +81,8 @@ public sealed class EtcdServer : DcsServer
     /// <summary>The port for communication between the members.</summary>
     public int PeerPort { get; }
 
+    internal TestHost? Host { get; init; }
+
     /// <summary>Returns the member's Prometheus metrics. This request does not affect the gRPC counters.</summary>
     public async Task<string> GetMetricsAsync()
     {
@@ -113,7 +115,12 @@ public sealed class EtcdServer : DcsServer
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
     protected override ChildProcessSpec BuildProcessSpec() =>
-        new(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingDirectory = WorkingDirectory };
+        new(InstalledPrograms.Etcd, _arguments)
+        {
+            LogFile = LogFile,
+            WorkingDirectory = WorkingDirectory,
+            Host = Host,
+        };
 
     protected override async Task<bool> IsHealthyAsync()
     {

@@ -138,14 +138,28 @@ public sealed class EtcdServers : DcsServers
         var ports = names
             .Select((_, i) => new EtcdPorts(Ports.Lease(i == 0 ? setup.FirstPort : null), Ports.Lease(), Ports.Lease()))
             .ToArray();
+        var addresses = names.Select((_, i) => setup.Hosts?[i].Address ?? setup.Address).ToArray();
         var peers = string.Join(
             ',',
-            names.Zip(ports, (name, port) => $"{name}={DcsServer.BuildUrl("http", setup.Address, port.Peer)}")
+            names.Select((name, i) => $"{name}={DcsServer.BuildUrl("http", addresses[i], ports[i].Peer)}")
         );
         return new EtcdServers(
             [
-                .. names.Zip(ports, (name, port) =>
-                    new EtcdServer(setup, name, TempDirectory.CreateIn(directory, name), port, peers)
+                .. names.Select(
+                    (name, i) =>
+                        new EtcdServer(
+                            setup with
+                            {
+                                Address = addresses[i],
+                            },
+                            name,
+                            TempDirectory.CreateIn(directory, name),
+                            ports[i],
+                            peers
+                        )
+                        {
+                            Host = setup.Hosts?[i],
+                        }
                 ),
             ],
             ownedDirectory

@@ -1,3 +1,5 @@
+using HaAgent.Testing.Processes;
+
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>The options of the etcd cluster for a test.</summary>
@@ -8,6 +10,9 @@ public sealed record EtcdSetup
 
     /// <summary>The local address to listen on. Use <c>::1</c> for IPv6.</summary>
     public string Address { get; init; } = "127.0.0.1";
+
+    /// <summary>The host of each member, which replaces <see cref="Address"/>; null for this machine.</summary>
+    public IReadOnlyList<TestHost>? Hosts { get; init; }
 
     /// <summary>The backend quota, or null for etcd's default of 2 GB.</summary>
     public long? QuotaBytes { get; init; }

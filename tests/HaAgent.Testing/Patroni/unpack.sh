@@ -9,7 +9,7 @@ set -euo pipefail
 readonly directory=$1 packages=$2 suites=("${@:3}")
 readonly modules=usr/lib/python3/dist-packages
 readonly dependencies=(
-  python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,consul,cdiff,pkg-resources,six}
+  python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,consul,kazoo,cdiff,pkg-resources,six}
 )
 
 fail() {

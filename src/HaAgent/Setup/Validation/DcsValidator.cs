@@ -22,7 +22,9 @@ internal static class DcsValidator
         }
 
         foreach (
-            var name in DcsSections.Supported.Where(name => name != DcsSections.Kubernetes && root[name] is JsonObject)
+            var name in DcsSections.Supported.Where(name =>
+                name is not (DcsSections.Kubernetes or DcsSections.ZooKeeper) && root[name] is JsonObject
+            )
         )
         {
             var section = SettingValues.At(root, name);

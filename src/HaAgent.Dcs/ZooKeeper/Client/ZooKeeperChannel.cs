@@ -1,0 +1,158 @@
+using HaAgent.Dcs.ZooKeeper.Protocol;
+using HaAgent.Model.Cluster;
+
+namespace HaAgent.Dcs.ZooKeeper.Client;
+
+/// <summary>A session as the server has granted it.</summary>
+internal sealed record SessionGrant(TimeSpan Timeout, LeaseId Id, ReadOnlyMemory<byte> Password);
+
+/// <summary>One connection to one server, which responds in the order of the requests. Thread-safe.</summary>
+/// <remarks>Requests throw <see cref="ZooKeeperException"/>. Only <see cref="Close"/> limits their duration.</remarks>
+/// <param name="notify">Called after a watch event, and when the connection has ended.</param>
+internal sealed class ZooKeeperChannel(Uri server, Stream stream, Action notify)
+{
+    private const int MaxFrameLength = 16 << 20;
+    private const int EventId = -1;
+    private const int AuthId = -4;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<TaskCompletionSource<byte[]?>> _pending = [];
+    private Task _writing = Task.CompletedTask;
+    private volatile ZooKeeperException? _error;
+    private int _lastId;
+
+    public Uri Server => server;
+
+    public bool IsOpen => _error is null;
+
+    public SessionGrant Session { get; private set; } = new(TimeSpan.Zero, LeaseId.None, new byte[16]);
+
+    /// <summary>Creates or resumes a session. Returns false if that session has expired.</summary>
+    public async Task<bool> OpenAsync(SessionGrant? previous, TimeSpan timeout)
+    {
+        // The last seen zxid is 0, because a restored server would otherwise refuse this client forever.
+        var (_, id, password) = previous ?? Session;
+        var milliseconds = (int)Math.Min(timeout.TotalMilliseconds, int.MaxValue);
+        var exchange = ExchangeAsync(
+            new JuteWriter().Add(0).Add(0L).Add(milliseconds).Add(id.ToNumber()).Add(password).Add(false)
+        );
+        _ = ReceiveAsync();
+        var response = await exchange;
+        response.ReadInt32(); // protocol version
+        Session = new(
+            TimeSpan.FromMilliseconds(response.ReadInt32()),
+            LeaseId.FromNumber(response.ReadInt64()),
+            response.ReadBuffer()
+        );
+        return Session.Timeout > TimeSpan.Zero;
+    }
+
+    /// <returns>The last transaction that the server has applied, and the body of the response.</returns>
+    public async Task<(long Zxid, JuteReader Body)> SendAsync(ZooKeeperOp type, JuteWriter body)
+    {
+        var id = type == ZooKeeperOp.Auth ? AuthId : Interlocked.Increment(ref _lastId) & int.MaxValue;
+        var response = await ExchangeAsync(new JuteWriter().Add(id).Add((int)type).Add(body));
+        if (response.ReadInt32() != id)
+        {
+            throw ZooKeeperException.Malformed();
+        }
+
+        var (zxid, code) = (response.ReadInt64(), (ZooKeeperCode)response.ReadInt32());
+        return code == ZooKeeperCode.Ok ? (zxid, response) : throw new ZooKeeperException(code);
+    }
+
+    public async Task<(long Zxid, List<NodeResult> Results)> SendAsync(MultiRequest request)
+    {
+        var (zxid, body) = await SendAsync(request.Type, request.ToRecord());
+        return (zxid, request.ParseResponse(body));
+    }
+
+    /// <summary>Closes the connection, but not the session. The pending requests fail with the error.</summary>
+    public void Close(ZooKeeperException? error = null)
+    {
+        lock (_lock)
+        {
+            if (_error is not null)
+            {
+                return;
+            }
+
+            _error = error ?? new(ZooKeeperCode.ConnectionLoss);
+            while (_pending.TryDequeue(out var request))
+            {
+                request.SetResult(null);
+            }
+        }
+
+        stream.Dispose();
+        notify();
+    }
+
+    private async Task<JuteReader> ExchangeAsync(JuteWriter record)
+    {
+        var response = new TaskCompletionSource<byte[]?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_lock)
+        {
+            if (_error is null)
+            {
+                _pending.Enqueue(response);
+                _writing = WriteAsync(_writing, new JuteWriter().Add(record.Written));
+            }
+            else
+            {
+                response.SetResult(null);
+            }
+        }
+
+        return new(await response.Task ?? throw new ZooKeeperException(_error!.Code, _error.Message));
+    }
+
+    private async Task WriteAsync(Task previous, JuteWriter frame)
+    {
+        try
+        {
+            await previous;
+            await stream.WriteAsync(frame.Written);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            Close();
+        }
+    }
+
+    private async Task ReceiveAsync()
+    {
+        try
+        {
+            while (true)
+            {
+                Dispatch(await ReadAsync(new JuteReader(await ReadAsync(sizeof(int))).ReadInt32()));
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            Close(e as ZooKeeperException);
+        }
+    }
+
+    private async Task<byte[]> ReadAsync(int length)
+    {
+        var bytes = length is > 0 and <= MaxFrameLength ? new byte[length] : throw ZooKeeperException.Malformed();
+        await stream.ReadExactlyAsync(bytes);
+        return bytes;
+    }
+
+    private void Dispatch(byte[] frame)
+    {
+        if (new JuteReader(frame).ReadInt32() == EventId)
+        {
+            notify();
+            return;
+        }
+
+        lock (_lock)
+        {
+            (_pending.TryDequeue(out var request) ? request : throw ZooKeeperException.Malformed()).SetResult(frame);
+        }
+    }
+}

@@ -1,0 +1,203 @@
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Transport;
+using HaAgent.Dcs.ZooKeeper.Protocol;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Dcs.ZooKeeper.Client;
+
+/// <summary>A session that is resumed on any server, and replaced when it has expired. Thread-safe.</summary>
+/// <remarks>It sends no pings, so it expires unless its owner keeps using it.</remarks>
+internal sealed class ZooKeeperSession
+{
+    private const int PersistentRecursiveWatch = 1;
+
+    /// <summary>
+    /// A follower that fails may not have reported the last request to ZooKeeper's leader, so two idle periods must
+    /// fit into the timeout. After a longer one the session is resumed, which the leader itself confirms.
+    /// </summary>
+    private const double MaxIdleFraction = 0.4;
+
+    private readonly ZooKeeperConnection _connection;
+    private readonly Lock _lock = new();
+    private Task<ZooKeeperChannel>? _connecting;
+    private volatile ZooKeeperChannel? _channel;
+    private SessionGrant? _grant;
+    private TimeSpan _requested;
+    private Instant _usedAt;
+
+    public ZooKeeperSession(ZooKeeperConnection connection)
+    {
+        _connection = connection;
+        connection.Disposed += Disconnect;
+    }
+
+    /// <summary>Raised when a node below <see cref="WatchedPath"/> may have changed. Handlers must not block.</summary>
+    public event Action? Notified;
+
+    public string? WatchedPath { get; init; }
+
+    /// <summary>The limit that the server has applied to the last requested timeout.</summary>
+    public LeaseTerms Terms { get; private set; } = LeaseTerms.Exact;
+
+    /// <summary>Makes the next request resume the session on a new connection.</summary>
+    public void Disconnect() => _channel?.Close();
+
+    /// <summary>Stops using the session if it has this ID, so that it expires.</summary>
+    public void Abandon(LeaseId id)
+    {
+        if (_grant?.Id == id)
+        {
+            _grant = null;
+            Disconnect();
+        }
+    }
+
+    /// <summary>Runs requests on one connection, with one timeout. A failure closes the connection.</summary>
+    /// <exception cref="ZooKeeperException">A request has failed or timed out.</exception>
+    public async Task<T> RunAsync<T>(DcsCall call, Func<ZooKeeperChannel, Task<T>> requests)
+    {
+        var connecting =
+            _connection.Now < call.Deadline ? GetChannelAsync() : throw new ZooKeeperException(ZooKeeperCode.Timeout);
+        await connecting.WaitAsync(GetTimeLeft(call.Deadline), _connection.Clock, call.Cancellation).IgnoreErrors();
+        call.Cancellation.ThrowIfCancellationRequested();
+        var sentAt = _connection.Now;
+        var channel =
+            connecting.IsCompleted && sentAt < call.Deadline
+                ? await connecting
+                : throw new ZooKeeperException(ZooKeeperCode.Timeout);
+        var timeLeft = GetTimeLeft(Instant.Min(call.Deadline, sentAt + _connection.RequestTimeout));
+        using var timeout = new TimeoutScope(timeLeft, _connection.Clock, call.Cancellation);
+        using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
+        try
+        {
+            var result = await requests(channel);
+            _connection.RoundTrips.Add(_connection.Now - sentAt);
+            return result;
+        }
+        catch (ZooKeeperException e)
+        {
+            channel.Close();
+            call.Cancellation.ThrowIfCancellationRequested();
+            _connection.RecordFailure(channel.Server, e);
+            throw;
+        }
+    }
+
+    /// <summary>Ends the session, which deletes its ephemeral nodes. Errors are ignored.</summary>
+    public async Task CloseAsync()
+    {
+        if (_channel is { IsOpen: true } channel)
+        {
+            await channel
+                .SendAsync(ZooKeeperOp.CloseSession, new())
+                .WaitAsync(TimeSpan.FromSeconds(0.5), _connection.Clock)
+                .IgnoreErrors();
+            channel.Close();
+        }
+    }
+
+    private TimeSpan GetTimeLeft(Instant deadline) =>
+        TimeSpan.FromTicks(Math.Max(0, (deadline - _connection.Now).Ticks));
+
+    private Task<ZooKeeperChannel> GetChannelAsync()
+    {
+        lock (_lock)
+        {
+            if (_connecting is { IsCompleted: false })
+            {
+                return _connecting;
+            }
+
+            // The next ZooKeeper leader would forget a change of an existing session's timeout.
+            if (_requested != _connection.Timing.Ttl)
+            {
+                (_grant, _requested) = (null, _connection.Timing.Ttl);
+            }
+
+            var isUsable =
+                _channel is { IsOpen: true } && _connection.Now - _usedAt < _grant?.Timeout * MaxIdleFraction;
+            _usedAt = _connection.Now;
+            return _connecting = isUsable ? _connecting! : ConnectAsync(_connection.Server);
+        }
+    }
+
+    private async Task<ZooKeeperChannel> ConnectAsync(Uri server)
+    {
+        Disconnect();
+        using var timeout = new CancellationTokenSource(_connection.RequestTimeout, _connection.Clock);
+        try
+        {
+            var channel = _channel = new(server, await _connection.OpenAsync(server, timeout.Token), () =>
+                Notified?.Invoke()
+            );
+            using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
+            if (!await channel.OpenAsync(_grant, _grant?.Timeout ?? _requested))
+            {
+                _grant = null;
+                throw new ZooKeeperException(ZooKeeperCode.SessionExpired);
+            }
+
+            Accept(channel.Session);
+            await LogInAsync(channel);
+            if (WatchedPath is { } path)
+            {
+                await channel.SendAsync(ZooKeeperOp.AddWatch, new JuteWriter().Add(path).Add(PersistentRecursiveWatch));
+            }
+
+            return channel;
+        }
+        catch (ZooKeeperException e)
+        {
+            Disconnect();
+            if (e.Code != ZooKeeperCode.SessionExpired)
+            {
+                _connection.RecordFailure(server, e);
+            }
+
+            throw;
+        }
+    }
+
+    private void Accept(SessionGrant grant)
+    {
+        var seconds = (int)grant.Timeout.TotalSeconds;
+        if (grant.Timeout < LeaseTerms.Weakest.MinLeaseTtl)
+        {
+            throw new ZooKeeperException(
+                ZooKeeperCode.BadArguments,
+                $"the session timeout of {seconds} s is too short; raise maxSessionTimeout on the servers to ttl"
+            );
+        }
+
+        _grant = grant;
+        Terms = new(ExpiryFactor: 1, grant.Timeout > _requested ? grant.Timeout : TimeSpan.Zero)
+        {
+            MaxLeaseTtl = grant.Timeout < _requested ? grant.Timeout : TimeSpan.MaxValue,
+        };
+        if (grant.Timeout != _requested)
+        {
+            _connection.Notices.Add(
+                $"ZooKeeper grants a session timeout of {seconds} s, which applies instead of ttl; see minSessionTimeout and maxSessionTimeout on its servers"
+            );
+        }
+    }
+
+    private async Task LogInAsync(ZooKeeperChannel channel)
+    {
+        foreach (var (scheme, credential) in _connection.Options.Credentials)
+        {
+            if (scheme != "sasl")
+            {
+                await channel.SendAsync(ZooKeeperOp.Auth, new JuteWriter().Add(0).Add(scheme).Add(credential));
+                continue;
+            }
+
+            var (_, challenge) = await channel.SendAsync(ZooKeeperOp.Sasl, new JuteWriter().Add(""));
+            await channel.SendAsync(
+                ZooKeeperOp.Sasl,
+                new JuteWriter().Add(SaslDigest.Respond(challenge.ReadString(), credential))
+            );
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.ZooKeeper.Client;
+using HaAgent.Dcs.ZooKeeper.Options;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Net;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.ZooKeeper;
+
+/// <summary>The backend for the <c>zookeeper</c> section.</summary>
+internal sealed class ZooKeeperBackend(ZooKeeperOptions options) : IDcsBackend
+{
+    public string Name => ZooKeeperOptions.ProductName;
+
+    public ZooKeeperOptions Options => options;
+
+    public IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log)
+    {
+        var connection = new ZooKeeperConnection(
+            options,
+            new(timing.Ttl, timing.LoopWait, timing.RetryTimeout),
+            clock,
+            log,
+            random.Next(options.Servers.Length)
+        );
+        var reader = new ZooKeeperSession(connection) { WatchedPath = options.Keys.Prefix.TrimEnd('/') };
+        return new ZooKeeperDcs(connection, new(connection, reader));
+    }
+
+    public Task ResolveHostsAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(options.Servers.Select(server => HostResolver.Shared.PrepareAsync(server, cancellationToken)));
+
+    public IOperatorDcs OpenForOperator(TimeProvider clock) => new ZooKeeperOperatorDcs(options, clock);
+
+    public async Task<NamespaceListing> ListClustersAsync(
+        TimeProvider clock,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var dcs = new ZooKeeperOperatorDcs(options, clock);
+        return await dcs.ListClustersAsync(new(deadline, cancellationToken));
+    }
+
+    public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken)
+    {
+        await using var dcs = new ZooKeeperOperatorDcs(options, clock);
+        return await dcs.CheckAsync(cancellationToken);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.ZooKeeper;
+
+namespace HaAgent.Dcs.Tests.ZooKeeper;
+
+public sealed class SharedZooKeeper : SharedServer<ZooKeeperServers>, IAsyncLifetime
+{
+    protected override Task<ZooKeeperServers> StartAsync() => ZooKeeperServers.StartAsync(new(Members: 3));
+}
+
+[Slow]
+public sealed class ZooKeeperContractTests(SharedZooKeeper servers)
+    : BackendContractTests,
+        IClassFixture<SharedZooKeeper>
+{
+    private readonly JsonObject _section = new() { ["hosts"] = string.Join(',', servers.Value.Endpoints) };
+
+    [Theory]
+    [InlineData("digest", "auth:")]
+    [InlineData("sasl", "sasl:agent")]
+    public Task ProtectsNodesBelowChroot_WithAcl(string scheme, string principal) =>
+        TestAsync(async () =>
+        {
+            _section["hosts"] += $"/{Scope}";
+            _section["auth_data"] = new JsonObject { [scheme] = ZooKeeperServer.SaslCredential };
+            _section["set_acls"] = new JsonObject { [principal] = new JsonArray("ALL") };
+            Assert.Equal(LeaseOutcome.Held, (await StartAgent("a").AcquireAsync(null, Deadline, Cancellation)).Outcome);
+
+            _section["auth_data"]![scheme] = "agent:wrong";
+            var other = StartAgent("b");
+
+            Assert.IsType<DcsReading.Unavailable>(await other.ReadFreshAsync(Deadline, Cancellation));
+            Assert.Contains("zookeeper.auth_data", other.LoginError?.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public Task UsesTlsAndTheGrantedTimeout() =>
+        TestAsync(async () =>
+        {
+            using var directory = TempDirectory.Create("tls");
+            var (files, port, store) = (
+                TestCertificates.Create(directory.Path),
+                Ports.Lease(),
+                Path.Join(directory.Path, "store.pem")
+            );
+            await File.WriteAllLinesAsync(
+                store,
+                new[] { files.ServerKey, files.ServerCertificate }.Select(File.ReadAllText),
+                Cancellation
+            );
+            await using var server = await ZooKeeperServers.StartAsync(
+                new(),
+                "maxSessionTimeout=10000",
+                $"secureClientPort={port}",
+                "secureClientPortAddress=127.0.0.1",
+                "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
+                $"ssl.keyStore.location={store}",
+                $"ssl.trustStore.location={files.CaCertificate}",
+                "ssl.trustStore.type=PEM"
+            );
+            (_section["hosts"], _section["use_ssl"], _section["cert"]) = (
+                $"127.0.0.1:{port}",
+                true,
+                files.ClientCertificateWithKey
+            );
+            var untrusting = StartAgent("b");
+            _section["cacert"] = files.CaCertificate;
+
+            var held = await StartAgent("a").AcquireAsync(null, Deadline, Cancellation);
+
+            Assert.True(held.GuaranteedFor == TimeSpan.FromSeconds(10), held.Detail);
+            await WaitUntilAsync(() =>
+                Task.FromResult(untrusting.LastFailure.Contains("TLS handshake", StringComparison.Ordinal))
+            );
+        });
+
+    [Fact]
+    public Task WaitsForLastRenewal_WhenSessionEndsEarly() =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            await a.AcquireAsync(null, Deadline, Cancellation);
+            await servers.Value.RevokeLeaseAsync((await servers.Value.ReadAsync($"/service/{Scope}/leader"))!);
+
+            Assert.True((await ReadFreshAsync(b)).IsUnlocked);
+            Assert.Equal(LeaseOutcome.NotHeld, (await b.AcquireAsync(null, Deadline, Cancellation)).Outcome);
+            Assert.True((await a.RenewAsync(mayCreate: false, Deadline, Cancellation)).IsFree);
+        });
+
+    [Theory]
+    [InlineData("485454502f312e31")]
+    [InlineData("ffffffff")]
+    [InlineData("0000002500000000")]
+    [InlineData("000000020000")]
+    [InlineData("00000014000000000000753000000000000000017fffffff")]
+    public Task UsesNextServer_WhenResponseIsMalformed(string response) =>
+        TestAsync(async () =>
+        {
+            using var listener = new TcpListener(IPAddress.Loopback, 0);
+            listener.Start();
+            _section["hosts"] = $"{listener.LocalEndpoint},{_section["hosts"]}";
+            await using var client = CreateBackend(Scope, "").OpenForOperator(Clock);
+
+            var read = ReadFreshAsync(client);
+            using var socket = await listener.AcceptSocketAsync(Cancellation);
+            await socket.SendAsync(Convert.FromHexString(response), Cancellation);
+
+            Assert.True((await read).IsUnlocked);
+        });
+
+    protected override IDcsBackend CreateBackend(string scope, string memberName) =>
+        DcsFactory.Create("zookeeper", _section, scope, "service", memberName);
+}
