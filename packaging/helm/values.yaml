@@ -68,6 +68,9 @@ antiAffinity:
   required: false
   topologyKey: kubernetes.io/hostname
 
+# The Pod label whose value is the member's site, such as topology.kubernetes.io/zone. See docs/operate/sites.md.
+siteLabel: ""
+
 # The time for the handover and the shutdown checkpoint.
 terminationGracePeriodSeconds: 300
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Checks;
+using HaAgent.Configuration.Local;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Events;
 using HaAgent.Features;
@@ -386,6 +387,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         )
         {
             WalKey = WalCipher.ForThisProcess.PublicKey,
+            Site = MemberSchema.Site.Read(_options.Local.Root),
         };
     }
 

@@ -422,6 +422,24 @@ internal sealed class Given
             }
         );
 
+    /// <summary>Puts the leader a and c into the site east, and b into west.</summary>
+    public static Given WithSites(Given given) =>
+        given.WithCluster(cluster =>
+            cluster with
+            {
+                Members =
+                [
+                    .. cluster.Members.Select(member =>
+                        member with
+                        {
+                            Site = member.Name.Value == "b" ? "west" : "east",
+                        }
+                    ),
+                ],
+                Status = cluster.Status with { CurrentSite = "east" },
+            }
+        );
+
     public static Member CreateMember(string name, PostgresRole role) =>
         new()
         {

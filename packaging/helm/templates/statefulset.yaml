@@ -34,6 +34,9 @@ spec:
             - {name: PATRONI_RESTAPI_PASSWORD_FILE, value: /etc/passwords/restapi}
             - {name: PATRONI_SUPERUSER_PASSWORD_FILE, value: /etc/passwords/superuser}
             - {name: PATRONI_REPLICATION_PASSWORD_FILE, value: /etc/passwords/replication}
+            {{- with .Values.siteLabel }}
+            - {name: PATRONI_SITE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}

@@ -46,6 +46,9 @@ public sealed record NodeView(
     /// <summary>The name of the cluster. It is used only in messages.</summary>
     public string Scope { get; init; } = "CLUSTER";
 
+    /// <inheritdoc cref="Member.Site"/>
+    public string? Site { get; init; }
+
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     /// <summary>The state of the connection pooler on this host; null if there is none or it is unknown.</summary>

@@ -170,6 +170,7 @@ public enum ReasonId
     RequestHasNoHealthyCandidate,
     RequestWouldLoseSlots,
     RequestCandidateChosen,
+    RequestCandidateChosenInSite,
     RequestNeedsCandidateInPause,
     RequestAwaitsSchedule,
 
@@ -225,6 +226,7 @@ public enum ReasonId
     PeerIsAhead,
     ReplayPaused,
     PeerHasHigherPriority,
+    PeerIsInPreferredSite,
     PeerHasMoreSlots,
     PeerHasLessToReplay,
     PeerTlsFailed,

@@ -211,6 +211,8 @@ public static class ReasonText
             (ReasonId.RequestHasNoHealthyCandidate, var facts) =>
                 $"{facts.Text}: no healthy members found, {facts.Text} is not possible",
             (ReasonId.RequestWouldLoseSlots, var facts) => $"{facts.Text}",
+            (ReasonId.RequestCandidateChosenInSite, var facts) =>
+                $"switchover: choosing {facts.Node} in site {facts.Text}",
             (ReasonId.RequestCandidateChosen, var facts) =>
                 $"switchover: choosing {facts.Node}, because other members lag in replay or may lack logical slots",
             (ReasonId.RequestNeedsCandidateInPause, var facts) =>
@@ -318,6 +320,8 @@ public static class ReasonText
                 $"following a different leader because i am not the healthiest node ({facts.Node} is at {facts.OtherLsn}, I am at {facts.LocalLsn})",
             (ReasonId.ReplayPaused, var facts) =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has the same WAL position, and my replay is paused)",
+            (ReasonId.PeerIsInPreferredSite, var facts) =>
+                $"following a different leader because i am not the healthiest node ({facts.Node} is in the preferred site)",
             (ReasonId.PeerHasHigherPriority, var facts) =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has a higher failover_priority)",
             (ReasonId.PeerHasLessToReplay, var facts) =>

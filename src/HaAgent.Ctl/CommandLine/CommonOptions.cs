@@ -68,6 +68,13 @@ internal static class CommonOptions
         Choices = ["leader", "primary", "standby-leader", "replica", "standby", "any"],
     };
 
+    public static readonly OptionSpec Site = new(
+        ["--site"],
+        OptionKind.Text,
+        "Select the members of this site.",
+        "SITE"
+    );
+
     public static readonly OptionSpec Member = new(
         ["--member", "-m"],
         OptionKind.Text,

@@ -16,6 +16,7 @@ internal sealed class FailoverCommand : CtlCommand
             [CommonOptions.OptionalCluster],
             [
                 CommonOptions.Group,
+                CommonOptions.Site,
                 LeaderChange.CandidateOption,
                 DryRunReport.Option,
                 CommonOptions.Force,
@@ -48,7 +49,11 @@ internal sealed class FailoverCommand : CtlCommand
             return;
         }
 
-        var change = await LeaderChange.BeginAsync(context, "failover");
+        var change = await LeaderChange.BeginAsync(
+            context,
+            "failover",
+            args.Has(LeaderChange.CandidateOption) ? null : args.GetText(CommonOptions.Site)
+        );
         var candidate = await change.GetCandidateAsync()
             ?? throw new CtlException("Failover could be performed only to a specific candidate");
         change.WarnOfSlotLoss(candidate);

@@ -16,7 +16,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>The steps that the <c>switchover</c> and <c>failover</c> commands share.</summary>
-internal sealed class LeaderChange(CtlContext context, string action, ClusterState cluster)
+internal sealed class LeaderChange(CtlContext context, string action, ClusterState cluster, string? site)
 {
     public static readonly OptionSpec CandidateOption = new(
         ["--candidate"],
@@ -41,12 +41,13 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
 
     /// <summary>Reads the cluster from the DCS and prints the member table.</summary>
     /// <param name="action"><c>switchover</c> or <c>failover</c>.</param>
-    public static async Task<LeaderChange> BeginAsync(CtlContext context, string action)
+    /// <param name="site">The site of the candidates; null for any.</param>
+    public static async Task<LeaderChange> BeginAsync(CtlContext context, string action, string? site)
     {
         var cluster = await context.Dcs.ReadAsync();
         context.Terminal.WriteLine("Current cluster topology");
         MemberTable.Print(context, cluster);
-        return new LeaderChange(context, action, cluster);
+        return new LeaderChange(context, action, cluster, site);
     }
 
     /// <summary>Returns the candidate from the command line or a prompt; null if the operator named none.</summary>
@@ -56,7 +57,14 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
         var candidates = GetEligibleCandidates();
         if (candidates.Length == 0)
         {
-            throw new CtlException($"No candidates found to {action} to");
+            throw new CtlException($"No candidates found to {action} to" + (site is null ? "" : $" in site {site}"));
+        }
+
+        if (site is not null && action == "switchover")
+        {
+            return Cluster.LeaderMember is { RunsHaAgent: false, Site: null }
+                ? throw new CtlException("The leader runs a Patroni without sites. Use --candidate instead of --site.")
+                : null;
         }
 
         var names = string.Join(", ", candidates.Select(name => $"'{name}'"));
@@ -139,6 +147,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
         var body = new JsonObject
         {
             ["candidate"] = candidate,
+            ["site"] = candidate is null ? site : null,
             ["leader"] = leader?.Name.Value,
             ["scheduled_at"] = scheduledAt is { } time ? IsoTime.Format(time) : null,
             [FailoverRecord.AllowSlotLoss] = JsonText.Flag(AllowSlotLoss),
@@ -229,6 +238,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
                 .Members.Where(member =>
                     member.Name != Cluster.LeaderName && !member.Tags.NoFailover && member.Tags.FailoverPriority > 0
                 )
+                .Where(member => site is null || member.Site == site)
                 .Select(member => member.Name.Value)
                 .Order(StringComparer.Ordinal),
         ];
@@ -242,7 +252,8 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
             leader?.Name ?? NodeName.None,
             new NodeName(candidate ?? ""),
             scheduledAt,
-            AllowSlotLoss
+            AllowSlotLoss,
+            candidate is null ? site : null
         );
         await context.Dcs.WriteOrFailAsync(DcsRecord.Failover, request, expected: null, $"the {action} request");
 

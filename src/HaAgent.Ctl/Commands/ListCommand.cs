@@ -26,6 +26,7 @@ internal sealed class ListCommand : CtlCommand
             [CommonOptions.Clusters],
             [
                 CommonOptions.Group,
+                CommonOptions.Site,
                 Extended,
                 Timestamp,
                 CommonOptions.Format,

@@ -40,6 +40,7 @@ internal sealed class SwitchoverCommand : CtlCommand
             [CommonOptions.OptionalCluster],
             [
                 CommonOptions.Group,
+                CommonOptions.Site,
                 Leader,
                 LeaderChange.CandidateOption,
                 Scheduled,
@@ -72,19 +73,26 @@ internal sealed class SwitchoverCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)
     {
+        var site = args.GetText(CommonOptions.Site);
+        if (site is not null && args.Has(LeaderChange.CandidateOption))
+        {
+            throw new CtlException("--candidate and --site are mutually exclusive options");
+        }
+
         if (args.Has(DryRunReport.Option))
         {
             var request = new OperatorRequest.Switchover(
                 new NodeName(args.GetText(Leader) ?? ""),
                 new NodeName(args.GetText(LeaderChange.CandidateOption) ?? ""),
                 ScheduleText.Parse(args.GetText(Scheduled), context.Clock),
-                args.Has(AllowSlotLoss)
+                args.Has(AllowSlotLoss),
+                site
             );
             await DryRunReport.RunAsync(args, context, request);
             return;
         }
 
-        var change = await LeaderChange.BeginAsync(context, "switchover");
+        var change = await LeaderChange.BeginAsync(context, "switchover", site);
         var leader = await GetLeaderAsync(context, change);
         var candidate = await change.GetCandidateAsync();
         var question = $"When should the switchover take place (e.g. {ScheduleText.FormatExample(context.Clock)} ) ";

@@ -62,6 +62,11 @@ internal static class WatchLoop
             {
                 var cluster = await context.GetDcs(name).ReadAsync();
                 NameResolver.CheckExists(context, cluster, name);
+                if (args.GetText(CommonOptions.Site) is { } site)
+                {
+                    cluster = cluster with { Members = cluster.Members.RemoveAll(member => member.Site != site) };
+                }
+
                 tables.Add(MemberTable.Render(context, cluster, name, format, extended));
             }
 

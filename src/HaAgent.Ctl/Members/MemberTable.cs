@@ -75,7 +75,8 @@ internal sealed class MemberTable
             [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())]
         )
         {
-            Title = $" Cluster: {_clusterName} ({FormatInitializeKey()}) ",
+            Title =
+                (Sites is [{ } site] ? $" Site: {site}," : "") + $" Cluster: {_clusterName} ({FormatInitializeKey()}) ",
             OmitEmpty = true,
         };
         return listing.Render(_format);
@@ -103,6 +104,11 @@ internal sealed class MemberTable
         var timeline = new Column("TL", AlignRight: true);
         var receiveLag = new Column(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true, colorizeLag);
         var replayLag = new Column(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true, colorizeLag);
+        if (Sites.Length > 1)
+        {
+            yield return (new Column("Site"), member => member.Member.Site ?? "");
+        }
+
         yield return (new Column("Member"), member => member.Name);
         yield return (new Column("Host"), FormatHost);
         yield return (new Column("Role", Colorize: _useColor ? AnsiColor.HighlightRole : null), member =>
@@ -181,6 +187,8 @@ internal sealed class MemberTable
     }
 
     private bool IsColumnShown(Func<ListedMember, bool> hasValue) => _extended || _membersWithHost.Any(hasValue);
+
+    private string?[] Sites => [.. _members.Select(member => member.Member.Site).Distinct()];
 
     private bool ShowsPorts =>
         _membersWithHost.Any(member => member.Address?.Port != DefaultPort)
@@ -299,6 +307,6 @@ internal sealed class MemberTable
 
         footer += $" Switchover scheduled at: {IsoTime.Format(scheduledAt)}\n";
         footer += request.Leader.IsNone ? "" : $"{"from", 24}: {request.Leader}\n";
-        return footer + (request.Candidate.IsNone ? "" : $"{"to", 24}: {request.Candidate}\n");
+        return footer + (request.Target is null ? "" : $"{"to", 24}: {request.Target}\n");
     }
 }

@@ -13,7 +13,11 @@ internal static class MemberTree
     public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
     {
         var root = members.FirstOrDefault(member => member.IsLeader);
-        var replicas = members.Where(member => !member.IsLeader).ToList();
+        var replicas = members
+            .Where(member => !member.IsLeader)
+            .OrderBy(member => member.Member.Site != root?.Member.Site)
+            .ThenBy(member => member.Member.Site, StringComparer.Ordinal)
+            .ToList();
         var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
         var childrenByParent = replicas.ToLookup(replica =>
             names.Contains(replica.Member.Tags.ReplicateFrom) ? replica.Member.Tags.ReplicateFrom : NodeName.None

@@ -25,6 +25,7 @@ public static class ClusterExplainer
             Forecast = $"{premise}, {outcome}",
             Health = ClusterFindings.Assess(survey),
             Operations = [.. survey.Cluster.Operations.Describe()],
+            Sites = SiteForecast.Predict(survey),
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
             BytesAtRisk = GetBytesAtRisk(survey, successors),

@@ -35,6 +35,7 @@ public static class ClusterFindings
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
             .. CheckFailover(survey),
+            .. SiteForecast.Find(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
             .. CheckOperation(survey),

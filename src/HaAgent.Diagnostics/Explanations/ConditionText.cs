@@ -198,6 +198,11 @@ internal static class ConditionText
                 $"{response?.Timeline}, as on {rival}"
             ),
             ReasonId.PeerIsAhead => DescribePosition(facts),
+            ReasonId.PeerIsInPreferredSite => (
+                "site",
+                view.Cluster?.FindMember(view.Self)?.Site ?? "none",
+                $"{Candidates.GetPreferredSite(view)}, as on {rival}, which has the same WAL"
+            ),
             ReasonId.PeerHasHigherPriority => (
                 "failover_priority",
                 Invariant($"{view.Settings.Tags.FailoverPriority}"),

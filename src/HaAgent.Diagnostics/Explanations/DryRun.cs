@@ -101,6 +101,7 @@ public sealed class DryRun
                 new(survey.Cluster.LeaderName, switchover.Candidate, ScheduledAt: null, RequestVersion)
                 {
                     AllowSlotLoss = switchover.AllowSlotLoss,
+                    Site = switchover.Site,
                 }
             ),
             OperatorRequest.Failover failover => new DryRun(
@@ -286,7 +287,11 @@ public sealed class DryRun
                 );
             case Decision.SetSwitchoverCandidate { Reason.Facts.Node: var chosen }:
                 _key = _key with { Candidate = chosen };
-                Pass($"{Leader} would choose {chosen}, because other members may lack copies of the logical slots.");
+                Pass(
+                    _key.Site is { } site
+                        ? $"{Leader} would choose {chosen} in site {site}."
+                        : $"{Leader} would choose {chosen}, because other members may lack copies of the logical slots."
+                );
                 break;
         }
 

@@ -147,6 +147,7 @@ internal static class ElectionForecast
     private static bool IsBetterCandidate(ReasonId id) =>
         id
             is ReasonId.PeerIsAhead
+                or ReasonId.PeerIsInPreferredSite
                 or ReasonId.PeerHasHigherPriority
                 or ReasonId.ReplayPaused
                 or ReasonId.PeerIsHealthier

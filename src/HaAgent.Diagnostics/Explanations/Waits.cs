@@ -118,9 +118,8 @@ internal static class Waits
                 new WaitEnd.Deadline("unwritable_timeout, with a backoff after repeated failures"),
 
             DcsUnavailable or AcquiringInitializeKey => new WaitEnd.Action("the DCS is read again"),
-            PeerIsAhead or PeerHasHigherPriority or YieldingToRequestedCandidate => new WaitEnd.Action(
-                "the other member is polled until it leads or drops out"
-            ),
+            PeerIsAhead or PeerIsInPreferredSite or PeerHasHigherPriority or YieldingToRequestedCandidate =>
+                new WaitEnd.Action("the other member is polled until it leads or drops out"),
             WaitingForLeader or ReinitAwaitsLeader or RewindNeeded or RewindAwaitsCheckpoint or CheckingDivergence =>
                 new WaitEnd.Action("the members with intact data elect and prepare a primary"),
             StartingAsReplica

@@ -253,6 +253,12 @@ public sealed record FailoverRequest(
     /// </summary>
     public bool AllowSlotLoss { get; init; }
 
+    /// <summary>The site to which a switchover must move the leader; null for any.</summary>
+    public string? Site { get; init; }
+
+    /// <summary>The candidate or the site, as tools show it; null if the request has neither.</summary>
+    public string? Target => Candidate.IsNone ? Site?.Insert(0, "site ") : Candidate.Value;
+
     public bool IsPresent => !Leader.IsNone || !Candidate.IsNone;
     public bool IsSwitchover => !Leader.IsNone;
     public bool IsScheduled => ScheduledAt is not null;
@@ -318,6 +324,9 @@ public sealed record ClusterStatus(
     /// <see cref="Optime"/> is that primary's final LSN, and no server continues the timeline.
     /// </summary>
     public Timeline FinalTimeline { get; init; }
+
+    /// <summary>The site of the last leader that had one; otherwise null.</summary>
+    public string? CurrentSite { get; init; }
 
     /// <summary>The stored JSON, which is used to skip redundant writes; null if the key is absent.</summary>
     public string? Raw { get; init; }

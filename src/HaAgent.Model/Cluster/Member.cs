@@ -37,6 +37,9 @@ public sealed record Member
     /// <summary>Whether the record was written by HaAgent, as opposed to Patroni.</summary>
     public bool RunsHaAgent { get; init; }
 
+    /// <summary>The data center or zone of the member; null if it has none.</summary>
+    public string? Site { get; init; }
+
     public Tags Tags { get; init; } = Tags.None;
 
     /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>

@@ -7,6 +7,9 @@ namespace HaAgent.Model.Cluster;
 /// <param name="ApiUrl">The REST API URL, <c>http://host:port/patroni</c>.</param>
 public sealed record NodeIdentity(NodeName Name, string Scope, string ConnUrl, string ApiUrl, string? ProxyUrl)
 {
+    /// <inheritdoc cref="Member.Site"/>
+    public string? Site { get; init; }
+
     /// <inheritdoc cref="Member.WalKey"/>
     public string? WalKey { get; init; }
 }

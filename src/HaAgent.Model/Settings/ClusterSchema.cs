@@ -21,6 +21,7 @@ public static class ClusterSchema
         ScriptSchema.LocalSection,
         TagSchema.Section,
         SilenceSchema.Section,
+        SiteSchema.Section,
         BackupScheduleSchema.Section,
     ];
 

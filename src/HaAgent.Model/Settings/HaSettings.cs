@@ -124,6 +124,9 @@ public sealed record HaSettings
     /// <summary>The IDs of the findings that the operator has silenced.</summary>
     public ImmutableArray<string> SilencedFindings { get; init; } = [];
 
+    /// <summary>The number of voting DCS servers in each site; empty if it is not configured.</summary>
+    public ImmutableDictionary<string, int> DcsSites { get; init; } = [];
+
     /// <summary>This member's tags, from the local configuration.</summary>
     public Tags Tags { get; init; } = Tags.None;
 

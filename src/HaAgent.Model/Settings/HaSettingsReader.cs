@@ -39,6 +39,7 @@ public static class HaSettingsReader
             Profile = profile,
             ShortTiming = profile.Timing ?? timing.Short,
             HasSettingsBesidesPause = document.Any(setting => setting.Key != FailoverSchema.Pause.Key),
+            DcsSites = SiteSchema.ReadDcsSites(document),
             SilencedFindings = [.. SilenceSchema.ReadIds(document)],
             MaximumLagOnFailover = new(FailoverSchema.MaximumLag.ReadOrDefault(document)),
             PrimaryStartTimeout = startTimeout ?? HaSettings.Default.PrimaryStartTimeout,

@@ -23,6 +23,17 @@ public enum SyncMode
     Quorum,
 }
 
+/// <summary>The values of <c>synchronous_cross_site</c>. "Local" is the site of the primary.</summary>
+public enum CrossSiteMode
+{
+    Any,
+    PreferLocal,
+    PreferRemote,
+    LocalOnly,
+    RemoteOnly,
+    Balanced,
+}
+
 /// <summary>The synchronous replication settings.</summary>
 /// <param name="IsStrict">Whether commits block if no standby is available (<c>synchronous_mode_strict</c>).</param>
 /// <param name="NodeCount">How many standbys must confirm each commit; at least 1.</param>
@@ -45,7 +56,19 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
     /// <summary>Whether <c>synchronized_standby_slots</c> should list the slots of the synchronous standbys.</summary>
     public bool ManagesStandbySlots { get; init; }
 
+    public CrossSiteMode CrossSite { get; init; }
+
     public bool IsOn => Mode != SyncMode.Off;
+
+    /// <summary>Returns whether <see cref="CrossSite"/> lets a standby be synchronous. Null means no site.</summary>
+    public bool AllowsSite(string? primary, string? standby) =>
+        primary is null
+        || CrossSite switch
+        {
+            CrossSiteMode.LocalOnly => standby == primary,
+            CrossSiteMode.RemoteOnly => standby is not null && standby != primary,
+            _ => true,
+        };
 
     /// <summary>
     /// Reads the settings from the dynamic configuration. The mode is always off in a standby cluster.
@@ -59,6 +82,7 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
         )
         {
             ManagesStandbySlots = SyncSchema.ManageSlots.ReadOrDefault(document),
+            CrossSite = SyncSchema.CrossSite.ReadOrDefault(document),
         };
 
     /// <summary>Parses a boolean or <c>quorum</c>, ignoring case. Returns null for anything else.</summary>
@@ -102,6 +126,21 @@ public static class SyncSchema
     /// synchronous standbys</see>. Needs PostgreSQL 17, <c>synchronous_mode</c> and <c>use_slots</c>.
     /// </summary>
     public static readonly Setting<bool> ManageSlots = Section.Add(SyncSettings.ManageSlotsKey, Flag, false);
+
+    /// <summary>The <see href="docs/operate/sites.md">sites</see> in which synchronous standbys are chosen.</summary>
+    public static readonly Setting<CrossSiteMode> CrossSite = Section.Add(
+        "synchronous_cross_site",
+        Choice(
+            ("any", CrossSiteMode.Any),
+            ("prefer_local", CrossSiteMode.PreferLocal),
+            ("prefer_remote", CrossSiteMode.PreferRemote),
+            ("local_only", CrossSiteMode.LocalOnly),
+            ("remote_only", CrossSiteMode.RemoteOnly),
+            ("balanced", CrossSiteMode.Balanced)
+        ),
+        "any",
+        Critical
+    );
 
     /// <summary>The number of standbys that a commit waits for.</summary>
     public static readonly Setting<int> NodeCount = Section.Add(

@@ -174,7 +174,13 @@ internal sealed class DcsEffects(
     public void SetCandidate(NodeView view, NodeName candidate)
     {
         var request = view.Cluster!.Failover; // Not null: the decision was based on this snapshot.
-        var value = FailoverRecord.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
+        var value = FailoverRecord.Write(
+            request.Leader,
+            candidate,
+            scheduledAt: null,
+            request.AllowSlotLoss,
+            request.Site
+        );
         StartWrite("failover", () => WriteAsync(view, DcsRecord.Failover, value, request.Version));
     }
 

@@ -108,23 +108,37 @@ internal sealed class RequestEffects(
                 pending.Finish(RequestOutcome.Scheduled, "reload scheduled");
                 break;
             case OperatorRequest.Switchover { At: { } at } scheduled:
-                var record = FailoverRecord.Write(scheduled.Leader, scheduled.Candidate, at, scheduled.AllowSlotLoss);
+                var record = FailoverRecord.Write(
+                    scheduled.Leader,
+                    scheduled.Candidate,
+                    at,
+                    scheduled.AllowSlotLoss,
+                    scheduled.Site
+                );
                 await ScheduleSwitchoverAsync(view, pending, record);
                 break;
             case OperatorRequest.Switchover switchover:
                 await RequestLeaderChangeAsync(
                     view,
                     pending,
-                    switchover.Leader,
-                    switchover.Candidate,
-                    switchover.AllowSlotLoss
+                    FailoverRecord.Write(
+                        switchover.Leader,
+                        switchover.Candidate,
+                        scheduledAt: null,
+                        switchover.AllowSlotLoss,
+                        switchover.Site
+                    )
                 );
                 break;
             case OperatorRequest.Failsafe failsafeRequest:
                 failsafe.GivePromise(pending, failsafeRequest);
                 break;
             case OperatorRequest.Failover failover:
-                await RequestLeaderChangeAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
+                await RequestLeaderChangeAsync(
+                    view,
+                    pending,
+                    FailoverRecord.Write(NodeName.None, failover.Candidate, scheduledAt: null)
+                );
                 break;
 
             default:
@@ -186,18 +200,9 @@ internal sealed class RequestEffects(
         );
     }
 
-    private async Task RequestLeaderChangeAsync(
-        NodeView view,
-        PendingRequest pending,
-        NodeName leader,
-        NodeName candidate,
-        bool allowSlotLoss
-    )
+    private async Task RequestLeaderChangeAsync(NodeView view, PendingRequest pending, string record)
     {
-        var outcome = await WriteFailoverKeyAsync(
-            view,
-            FailoverRecord.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
-        );
+        var outcome = await WriteFailoverKeyAsync(view, record);
         if (outcome == WriteOutcome.Written)
         {
             _leaderChangeRequests[pending] = view.Cluster?.LeaderName ?? NodeName.None;

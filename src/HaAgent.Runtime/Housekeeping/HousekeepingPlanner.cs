@@ -129,11 +129,14 @@ internal static class HousekeepingPlanner
         view is { Settings: { Sync: { IsOn: true, IsStrict: true }, Tags.NoSync: false }, Cluster: { } cluster }
         && view.Sql() is { ReplayBlocker: not null, IsStreaming: false }
         && view.IsLeaderRunningPrimary()
-        && !cluster.Members.Any(member =>
-            member is { IsStreaming: true, Tags.NoSync: false }
-            && member.Timeline == cluster.LeaderMember?.Timeline
-            && member.Name != view.Self
-        );
+        && view.Settings.Sync.AllowsSite(cluster.LeaderMember?.Site, view.Site)
+        && !cluster
+            .Members.Where(member => view.Settings.Sync.AllowsSite(cluster.LeaderMember?.Site, member.Site))
+            .Any(member =>
+                member is { IsStreaming: true, Tags.NoSync: false }
+                && member.Timeline == cluster.LeaderMember?.Timeline
+                && member.Name != view.Self
+            );
 
     private static HousekeepingTask.RenewSession? GetSessionRenewalIfDue(NodeView view) =>
         !view.HasLease() && !view.IsDcsUnavailable() && IsSessionRenewalDue(view)

@@ -57,6 +57,7 @@ internal static partial class MemberRecordTask
             ConnUrl = identity.ConnUrl,
             ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
             ProxyUrl = identity.ProxyUrl,
+            Site = identity.Site,
             WalKey = identity.WalKey,
             AgentCheckPort = view.Settings.HaProxy.AgentCheckPort,
             State = state,

@@ -47,7 +47,14 @@ internal static class StatusRecordTask
 
         var flushed = GetFlushedLsns(view, sql, cluster, isSameTimeline ? cluster.Status.Flushed : []);
         var retained = view.State.Housekeeping.RetainedSlots.Keys;
-        var json = StatusRecord.Write(sql.Position, SlotPositions.GetPublished(view, sql), retained, timeline, flushed);
+        var json = StatusRecord.Write(
+            sql.Position,
+            SlotPositions.GetPublished(view, sql),
+            retained,
+            timeline,
+            flushed,
+            view.Site ?? cluster.Status.CurrentSite
+        );
         return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
     }
 

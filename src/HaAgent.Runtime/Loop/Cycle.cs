@@ -139,6 +139,7 @@ internal sealed class Cycle(
         {
             IsTick = _tickDue,
             Scope = dependencies.Identity.Scope,
+            Site = dependencies.Identity.Site,
             FloatingIp = dependencies.FloatingIp?.Latest,
             LeaseTerms = dependencies.Dcs.LeaseTerms,
             Guard = dependencies.Guard.Latest,

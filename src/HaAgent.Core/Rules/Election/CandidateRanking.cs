@@ -18,6 +18,7 @@ internal static class CandidateRanking
         /// Another member is at the same LSN and is replaying WAL, while replay is paused on this node.
         /// </summary>
         AnotherIsReplaying,
+        AnotherIsInSite,
         AnotherHasPriority,
     }
 
@@ -44,7 +45,7 @@ internal static class CandidateRanking
     /// <summary>Finds the first member to which this node must yield, if any.</summary>
     /// <param name="position">This node's WAL position, measured during this election.</param>
     /// <param name="replay">This node's replay state.</param>
-    /// <param name="priority">This node's <c>failover_priority</c>.</param>
+    /// <param name="getPreference">Returns the rank of a member among those with equal WAL.</param>
     /// <param name="formerLeader">
     /// The leader that failed. At an equal LSN, this node never yields to that member.
     /// </param>
@@ -64,7 +65,7 @@ internal static class CandidateRanking
         NodeName self,
         WalPosition position,
         ReplayState replay,
-        int priority,
+        Func<NodeName, (bool IsInSite, int Priority)> getPreference,
         NodeName formerLeader,
         Timeline clusterTimeline,
         Func<NodeName, Timeline, Lsn, bool> isOnAbandonedBranch,
@@ -117,9 +118,12 @@ internal static class CandidateRanking
                 return new RankingResult(RankingVerdict.AnotherIsReplaying, reading.Name, peer.Position);
             }
 
-            if (peer.Tags.FailoverPriority > priority && (!peer.ReplayPaused || replay != ReplayState.Running))
+            var (own, other) = (getPreference(self), getPreference(reading.Name));
+            if (other.CompareTo(own) > 0 && (!peer.ReplayPaused || replay != ReplayState.Running))
             {
-                return new RankingResult(RankingVerdict.AnotherHasPriority, reading.Name, peer.Position);
+                var verdict =
+                    other.IsInSite == own.IsInSite ? RankingVerdict.AnotherHasPriority : RankingVerdict.AnotherIsInSite;
+                return new RankingResult(verdict, reading.Name, peer.Position);
             }
         }
 

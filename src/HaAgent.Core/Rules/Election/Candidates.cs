@@ -231,6 +231,23 @@ internal static class Candidates
         return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
     }
 
+    /// <summary>Returns whether the member is in the site, which null leaves open.</summary>
+    public static bool IsInSite(NodeView view, NodeName name, string? site) =>
+        site is null || view.Cluster?.FindMember(name)?.Site == site;
+
+    /// <summary>Returns the site that wins an election at equal WAL positions, or null.</summary>
+    public static string? GetPreferredSite(NodeView view) =>
+        view.GetFailoverRequest()?.Site ?? view.Cluster?.Status.CurrentSite;
+
+    /// <summary>Returns what decides between candidates with equal WAL. The greater value wins.</summary>
+    /// <remarks>This node's site also comes from the DCS, so that all candidates compute the same order.</remarks>
+    public static (bool IsInSite, int Priority) GetPreference(NodeView view, NodeName name)
+    {
+        var tags =
+            name == view.Self ? view.Settings.Tags : (GetReading(view, name)?.Response as PeerResponse.Answered)?.Tags;
+        return (IsInSite(view, name, GetPreferredSite(view)), tags?.FailoverPriority ?? 0);
+    }
+
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
     private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
@@ -295,7 +312,7 @@ internal static class Candidates
 
         var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
         var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
-        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority ? peer : null;
+        return canLead && hasSameWal && GetPreference(view, name) == GetPreference(view, view.Self) ? peer : null;
     }
 
     /// <summary>

@@ -85,7 +85,7 @@ internal static class ElectionRules
         ),
         new(
             "R80",
-            "Yield to a running primary, or to a candidate with more WAL or a higher priority.",
+            "Yield to a running primary, or to a candidate with more WAL, a preferred site or a higher priority.",
             YieldToBetterCandidate
         ),
         new(
@@ -220,7 +220,9 @@ internal static class ElectionRules
         }
 
         // Do not compare positions. The previous standby leader keeps receiving WAL, so it would always be ahead.
-        return request.Leader == view.Self ? null : Acquire(view, ReasonId.AcquiringAsBestCandidate);
+        return request.Leader == view.Self || !Candidates.IsInSite(view, view.Self, request.Site)
+            ? null
+            : Acquire(view, ReasonId.AcquiringAsBestCandidate);
     }
 
     internal static Decision? CollectPeerPositions(NodeView view)
@@ -485,7 +487,7 @@ internal static class ElectionRules
             view.Self,
             view.Sql()?.WalPosition ?? default,
             GetReplayState(view),
-            view.Settings.Tags.FailoverPriority,
+            name => Candidates.GetPreference(view, name),
             previousLeader,
             Candidates.GetRequiredTimeline(view),
             (name, timeline, position) => AbandonedBranch.Contains(view, name, timeline, position),
@@ -513,6 +515,7 @@ internal static class ElectionRules
             CandidateRanking.RankingVerdict.AnotherIsPrimary => ReasonId.PrimaryStillAlive,
             CandidateRanking.RankingVerdict.AnotherIsReplaying => ReasonId.ReplayPaused,
             CandidateRanking.RankingVerdict.AnotherHasPriority => ReasonId.PeerHasHigherPriority,
+            CandidateRanking.RankingVerdict.AnotherIsInSite => ReasonId.PeerIsInPreferredSite,
             _ => ReasonId.PeerIsAhead,
         };
 
@@ -523,10 +526,7 @@ internal static class ElectionRules
     /// <returns>The end of the wait, or null if the replica need not wait.</returns>
     private static Instant? GetBackoffDeadline(NodeView view)
     {
-        if (
-            view.Settings.PrimaryRaceBackoff == TimeSpan.Zero
-            || view.GetFailoverRequest() is { Candidate.IsNone: false }
-        )
+        if (view.Settings.PrimaryRaceBackoff == TimeSpan.Zero || view.GetFailoverRequest() is { Target: not null })
         {
             return null;
         }

@@ -37,6 +37,7 @@ internal static class SwitchoverRules
         Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartWhenDue),
         new("P40", "Wait until a scheduled switchover is due.", WaitForSchedule),
         new("P65", "Poll the candidates of a switchover or failover request.", PollCandidates),
+        new("P68", "Choose the candidate of a switchover to a site.", ChooseCandidateInSite),
         new(
             "P70",
             "Clear the request if no candidate becomes able to take over within a few seconds.",
@@ -90,8 +91,9 @@ internal static class SwitchoverRules
     public static NodeName FindBest(NodeView view, IEnumerable<NodeName> healthyCandidates) =>
         healthyCandidates
             .OrderBy(SlotCopies.GetRequired(view).Rank)
-            .ThenByDescending(name => GetResponse(view, name).Tags.FailoverPriority)
+            .ThenByDescending(name => Candidates.GetPreference(view, name))
             .ThenByDescending(name => GetResponse(view, name).Position)
+            .ThenByDescending(name => GetResponse(view, name).Replayed)
             .FirstOrDefault();
 
     private static Decision? ClearInvalidRequest(NodeView view) =>
@@ -131,6 +133,19 @@ internal static class SwitchoverRules
         // Ignore the polls of the election and of the write gate. A member that was down then may have returned.
         var since = Instant.Max(view.State.Leadership.AcquiredAt, view.State.Server.PromotedAt ?? default);
         return Candidates.PollIfStale(view, GetCandidates(view, request), since, ReasonId.SwitchoverPollingCandidates);
+    }
+
+    private static Decision? ChooseCandidateInSite(NodeView view)
+    {
+        if (GetDueRequest(view) is not { Site: { } site, Candidate.IsNone: true } request)
+        {
+            return null;
+        }
+
+        // The lock is then released only when that member has all WAL. A nearer one would win an open election.
+        var best = FindBest(view, GetHealthyCandidates(view, request));
+        var reason = new Reason(ReasonId.RequestCandidateChosenInSite, new Facts { Node = best, Text = site });
+        return best.IsNone ? null : new SetSwitchoverCandidate(best, reason);
     }
 
     internal static Decision? ClearIfNoCandidate(NodeView view)
@@ -281,7 +296,9 @@ internal static class SwitchoverRules
 
     private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, FailoverRequest request) =>
         request.IsSwitchover
-            ? Candidates.GetSwitchoverTargets(view, request.Candidate)
+            ? Candidates
+                .GetSwitchoverTargets(view, request.Candidate)
+                .RemoveAll(peer => !Candidates.IsInSite(view, peer.Name, request.Site))
             : Candidates.GetFailoverTargets(view, request.Candidate);
 
     private static NodeName[] GetHealthyCandidates(NodeView view, FailoverRequest request) =>

@@ -107,6 +107,11 @@ internal static class ReplicaPlanner
             .Members.Where(member => member is { Tags.CloneFrom: true, IsRunning: true, ConnUrl: not null })
             .Where(member => member.Name != view.Self && member.Name != leader.Name)
             .ToArray();
+        if (view.Site is { } site && cloneSources.Append(leader).Any(member => member.Site == site))
+        {
+            cloneSources = Array.FindAll(cloneSources, member => member.Site == site);
+        }
+
         return cloneSources.Length > 0 ? cloneSources[view.RandomNumber % cloneSources.Length] : leader;
     }
 }

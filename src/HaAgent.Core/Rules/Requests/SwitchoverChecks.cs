@@ -42,6 +42,12 @@ internal static class SwitchoverChecks
                 "Can't schedule switchover in the paused state"
             ),
 
+            OperatorRequest.Switchover { Site: { } site }
+                when view.Cluster?.Members.All(member => member.Site != site) == true => new AdmissionResult.Rejected(
+                RequestOutcome.PreconditionFailed,
+                $"switchover is not possible: can not find members in site {site}"
+            ),
+
             // A scheduled switchover is validated when it is due.
             OperatorRequest.Switchover { At: not null } => new AdmissionResult.Admitted(),
             OperatorRequest.Switchover switchover => EvaluateImmediate(
@@ -139,9 +145,14 @@ internal static class SwitchoverChecks
             return new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, "leader name does not match");
         }
 
-        var candidates = GetEligibleMembers(cluster, candidate);
+        var site = (request.Request as OperatorRequest.Switchover)?.Site;
+        var candidates = GetEligibleMembers(cluster, candidate)
+            .RemoveAll(peer => !Candidates.IsInSite(view, peer.Name, site));
         var mayBecomeReady = !candidates.IsEmpty && Candidates.MayBeReconnecting(view);
-        if (FindMemberProblem(view, cluster, action, candidate) is { } message)
+        if (
+            (FindMemberProblem(view, cluster, action, candidate) ?? FindSiteProblem(view, site, candidates)) is
+            { } message
+        )
         {
             return mayBecomeReady
                 ? new AdmissionResult.Deferred()
@@ -175,6 +186,11 @@ internal static class SwitchoverChecks
                 $"{action} is not possible: no good candidates have been found{DescribeFaults(view, peers)}"
             );
     }
+
+    private static string? FindSiteProblem(NodeView view, string? site, ImmutableArray<PeerAddress> candidates) =>
+        site is not null && !candidates.IsEmpty && candidates.All(peer => SyncElection.MayLackCommits(view, peer.Name))
+            ? $"switchover is not possible: can not find sync_standby in site {site}"
+            : null;
 
     /// <summary>Returns an addition to Patroni's text for the faults that only HaAgent detects.</summary>
     private static string DescribeFaults(NodeView view, ImmutableArray<PeerAddress> peers) =>

@@ -123,6 +123,12 @@ internal static class SyncPolicy
         var state = view.State.Replication;
         var current = state.ParsedNames;
         var selected = SelectStandbys(view, sql, cluster, current);
+        if (selected.IsEmpty && cluster.Members.Any(member => IsListedInExcludedSite(view, cluster, member)))
+        {
+            // Strict mode would otherwise keep that standby, and let it confirm commits.
+            return new SyncChange.WriteSyncKey(Quorum: 0, Standbys: [], cluster.Sync.Version);
+        }
+
         var index = new MemberIndex(
             [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. selected],
             view.Self.Value
@@ -321,11 +327,18 @@ internal static class SyncPolicy
     {
         var progress = view.State.Replication;
         var member = cluster.Members.FirstOrDefault(member => IsSameName(member.Name.Value, name));
-        var isEligible = member is null ? !view.IsMemberListComplete() : !member.Tags.NoSync;
+        var isEligible = member is null
+            ? !view.IsMemberListComplete()
+            : !member.Tags.NoSync && view.Settings.Sync.AllowsSite(view.Site, member.Site);
         var hasStreamedRecently =
             progress.StreamedAt.TryGetValue(name, out var streamedAt) && view.At < streamedAt + view.Settings.LoopWait;
         return isEligible && hasStreamedRecently && !IsExcluded(view, name);
     }
+
+    private static bool IsListedInExcludedSite(NodeView view, ClusterState cluster, Member member) =>
+        member.Name != view.Self
+        && cluster.Sync.Lists(member.Name)
+        && !view.Settings.Sync.AllowsSite(view.Site, member.Site);
 
     private static bool IsExcluded(NodeView view, string name) =>
         view.State.Replication.Distrusted.Names.Contains(name) || FrozenWalSenders.IsDisconnected(view, name);
@@ -365,7 +378,8 @@ internal static class SyncPolicy
             GetSettings(view),
             view.Self,
             view.State.WalSenders.HasStalled,
-            preferred: request is { IsSwitchover: true } ? request.Candidate : default
+            preferred: request is { IsSwitchover: true } ? request.Candidate : default,
+            view.Site
         );
     }
 

@@ -20,11 +20,13 @@ public abstract record OperatorRequest
     /// </summary>
     /// <param name="At">The scheduled time, or null for an immediate switchover.</param>
     /// <param name="AllowSlotLoss">Whether to accept a candidate without copies of the permanent logical slots.</param>
+    /// <param name="Site">The site of the new leader if there is no candidate; null for any.</param>
     public sealed record Switchover(
         NodeName Leader,
         NodeName Candidate,
         DateTimeOffset? At = null,
-        bool AllowSlotLoss = false
+        bool AllowSlotLoss = false,
+        string? Site = null
     ) : OperatorRequest("a switchover");
 
     /// <summary><c>POST /failover</c> to a candidate.</summary>

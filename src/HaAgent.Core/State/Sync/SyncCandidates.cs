@@ -21,16 +21,21 @@ internal static class SyncCandidates
     /// </summary>
     /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
     /// <param name="preferred">A member that ranks first if it is healthy.</param>
+    /// <param name="site">The site of the primary, or null.</param>
     public static ImmutableArray<string> SelectStandbys(
         SqlReading.Answered sql,
         ClusterState cluster,
         SyncSettings settings,
         NodeName self,
         Func<string, bool> hasStalled,
-        NodeName preferred = default
+        NodeName preferred = default,
+        string? site = null
     )
     {
-        var eligible = ExcludeLaggingStandbys(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
+        var mode = site is null ? CrossSiteMode.Any : settings.CrossSite;
+        var allowed = GetEligible(sql, cluster, self)
+            .Where(candidate => settings.AllowsSite(site, candidate.Member.Site));
+        var ordered = ExcludeLaggingStandbys(allowed, settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Name == preferred)
             .ThenByDescending(candidate => candidate.Member.Tags.SyncPriority)
             // Prefer the standbys that are already synchronous.
@@ -38,13 +43,20 @@ internal static class SyncCandidates
             .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)
             .OrderBy(candidate => candidate.Member.HasWriteFault)
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
-            .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ToList();
+        var eligible = ordered
+            .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
+            .ThenBy(candidate => candidate.Member.Name == preferred ? 0 : RankSite(candidate, ordered, mode, site));
+
+        // In a quorum, the fastest standbys confirm. So those of the other side only fill the remaining places.
         var selected =
             settings.Mode == SyncMode.Quorum
                 ? eligible.Where(
                     (candidate, index) =>
-                        candidate.Member is { Tags.NoFailover: false, HasWriteFault: false }
+                        (
+                            candidate.Member is { Tags.NoFailover: false, HasWriteFault: false }
+                            && RankSite(candidate, ordered, mode, site) == 0
+                        )
                         || index < settings.NodeCount
                 )
                 : eligible.Take(settings.NodeCount);
@@ -65,6 +77,22 @@ internal static class SyncCandidates
                 group => GetConfirmedLsn(group.Last(), sql),
                 StringComparer.OrdinalIgnoreCase
             );
+
+    /// <summary>Returns the position that <c>synchronous_cross_site</c> gives a standby; 0 is the best.</summary>
+    private static int RankSite(SyncCandidate candidate, List<SyncCandidate> ordered, CrossSiteMode mode, string? local)
+    {
+        var site = candidate.Member.Site;
+        var turn = ordered.TakeWhile(other => other != candidate).Count(other => other.Member.Site == site);
+        return mode switch
+        {
+            CrossSiteMode.Any => 0,
+            _ when site is null || candidate.Member.HasWriteFault => int.MaxValue,
+            CrossSiteMode.PreferLocal when site != local => 1,
+            CrossSiteMode.PreferRemote when site == local => 1,
+            CrossSiteMode.Balanced => (2 * turn) + (site == local ? 1 : 0),
+            _ => 0,
+        };
+    }
 
     private static IEnumerable<SyncCandidate> GetEligible(SqlReading.Answered sql, ClusterState cluster, NodeName self)
     {

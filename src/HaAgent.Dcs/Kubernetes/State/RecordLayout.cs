@@ -42,9 +42,9 @@ internal sealed record RecordLayout(DcsRecord Record, StateObject Home, params s
     public static RecordLayout Of(DcsRecord record) =>
         record switch
         {
-            DcsRecord.Status => new(record, StateObject.Leader, "optime", "slots", "retain_slots"),
+            DcsRecord.Status => new(record, StateObject.Leader, "optime", "slots", "retain_slots", "current_site"),
             DcsRecord.Sync => new(record, StateObject.Sync, "leader", "quorum", "sync_standby"),
-            DcsRecord.Failover => new(record, StateObject.Failover, "leader", "member", "scheduled_at"),
+            DcsRecord.Failover => new(record, StateObject.Failover, "leader", "member", "scheduled_at", "site"),
             DcsRecord.Leader or DcsRecord.Failsafe or DcsRecord.VoluntaryFailover => new(record, StateObject.Leader),
             _ => new(record, StateObject.Config),
         };

@@ -25,6 +25,7 @@ public static class FailoverRecord
     [
         FieldRule.ShortText("leader"),
         FieldRule.ShortText("member"),
+        FieldRule.ShortText("site"),
         FieldRule.Text("scheduled_at", ScheduleRange.Description, text => ParseTime(text) is not null),
     ];
 
@@ -59,6 +60,7 @@ public static class FailoverRecord
             Candidate = record.GetNodeName("member"),
             ScheduledAt = ParseTime(record.GetText("scheduled_at")),
             AllowSlotLoss = record.IsTrue(AllowSlotLoss),
+            Site = record.GetText("site") is [_, ..] site ? site : null,
         };
     }
 
@@ -67,7 +69,8 @@ public static class FailoverRecord
         NodeName leader,
         NodeName candidate,
         DateTimeOffset? scheduledAt,
-        bool allowSlotLoss = false
+        bool allowSlotLoss = false,
+        string? site = null
     )
     {
         var record = new JsonObject
@@ -75,6 +78,7 @@ public static class FailoverRecord
             ["leader"] = leader.IsNone ? null : leader.Value,
             ["member"] = candidate.IsNone ? null : candidate.Value,
             ["scheduled_at"] = scheduledAt is { } at ? IsoTime.Format(at) : null,
+            ["site"] = site,
             [AllowSlotLoss] = JsonText.Flag(allowSlotLoss),
         };
         return JsonText.Compact(record.WithoutNulls());

@@ -23,6 +23,7 @@ public static class MemberRecord
         FieldRule.Text("api_url", "a URL of printable characters", MemberUrl.IsSafeApiUrl),
         FieldRule.ShortText("state"),
         FieldRule.ShortText("role"),
+        FieldRule.ShortText("site"),
         FieldRule.ShortText("version"),
         FieldRule.ShortText("replication_state"),
         FieldRule.Lsn("xlog_location"),
@@ -72,6 +73,7 @@ public static class MemberRecord
             IsUnreadable = true,
             ConnUrl = last?.ConnUrl,
             ApiUrl = last?.ApiUrl,
+            Site = last?.Site,
             Tags = last?.Tags ?? Tags.None,
         };
     }
@@ -87,6 +89,7 @@ public static class MemberRecord
             ["role"] = WireFormat.RoleText(fields.Role),
             ["version"] = ProductVersion.Patroni,
             ["proxy_url"] = fields.ProxyUrl,
+            ["site"] = fields.Site,
             ["checkpoint_after_promote"] = fields.CheckpointAfterPromoteMissing ? false : null,
             ["tags"] = JsonText.NonEmpty(JsonNode.Parse(fields.TagsJson)),
             ["pending_restart"] = JsonText.Flag(!fields.PendingRestart.IsDefaultOrEmpty),
@@ -138,6 +141,7 @@ public static class MemberRecord
             Role = WireFormat.ParseRole(record.GetText("role")),
             RoleText = record.GetText("role"),
             Version = record.GetText("version"),
+            Site = record.GetText("site"),
             RunsHaAgent = record.IsObject("haagent"),
             Tags = TagsReader.ReadPublished(record.GetField("tags")),
             Position = record.GetLsn("xlog_location"),

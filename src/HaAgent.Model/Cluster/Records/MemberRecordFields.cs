@@ -21,6 +21,8 @@ public sealed record MemberRecordFields
     /// <summary>Null unless <c>postgresql.proxy_address</c> is set.</summary>
     public string? ProxyUrl { get; init; }
 
+    public string? Site { get; init; }
+
     /// <summary>
     /// Whether this node is the leader and has not completed its first checkpoint since the promotion. Published as
     /// <c>checkpoint_after_promote: false</c>.

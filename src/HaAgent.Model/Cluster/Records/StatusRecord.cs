@@ -52,6 +52,7 @@ public static class StatusRecord
             Timeline = record.GetTimeline("haagent", "timeline"),
             Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
             FinalTimeline = record.GetTimeline(FinalTimelineField),
+            CurrentSite = record.GetText("current_site"),
             Raw = raw,
         };
     }
@@ -69,7 +70,8 @@ public static class StatusRecord
         IEnumerable<KeyValuePair<string, Lsn>> slots,
         IEnumerable<string> retainSlots,
         Timeline timeline = default,
-        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null
+        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null,
+        string? site = null
     )
     {
         var members = SlotPositionsRecord.ToJson((flushed ?? []).OrderBy(member => member.Key, StringComparer.Ordinal));
@@ -78,6 +80,7 @@ public static class StatusRecord
             ["optime"] = optime.Value,
             ["slots"] = JsonText.NonEmpty(SlotPositionsRecord.ToJson(slots)),
             ["retain_slots"] = JsonText.NonEmpty(retainSlots.Order(StringComparer.Ordinal).ToJsonArray()),
+            ["current_site"] = site,
             ["haagent"] = timeline.IsKnown
                 ? new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = members }
                 : null,
@@ -101,6 +104,7 @@ public static class StatusRecord
             [FinalTimelineField] = finalTimeline.IsKnown ? finalTimeline.Value : null,
             ["slots"] = old.CopyField("slots"),
             ["retain_slots"] = old.CopyField("retain_slots"),
+            ["current_site"] = old.CopyField("current_site"),
             ["haagent"] = old.CopyField("haagent"),
         };
         return JsonText.Compact(record.WithoutNulls());

@@ -15,7 +15,7 @@ namespace HaAgent.Rest.Parsing;
 /// <remarks>Where Patroni has the same check, the error message uses Patroni's wording.</remarks>
 internal static class SwitchoverRequestParser
 {
-    private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at"];
+    private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at", "site"];
 
     /// <param name="isFailover">
     /// The request was sent to <c>/failover</c>. If it names a leader, it is treated as a switchover.
@@ -61,8 +61,9 @@ internal static class SwitchoverRequestParser
                 $"allow_slot_loss must be true or false, not {flag.GetRawText()}"
             ),
         };
+        var site = candidate == "" && ReadText(body, "site") is [_, ..] given ? given : null;
         return isSwitchover
-            ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss)
+            ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss, site)
             : new OperatorRequest.Failover(new NodeName(candidate));
     }
 

@@ -42,7 +42,7 @@ internal static class ClusterDocument
         {
             ["at"] = IsoTime.Format(at),
             ["from"] = request.Leader.IsNone ? null : request.Leader.Value,
-            ["to"] = request.Candidate.IsNone ? null : request.Candidate.Value,
+            ["to"] = request.Target,
         }.WithoutNulls();
 
     private static JsonObject DescribeMember(ListedMember listed)
@@ -54,6 +54,7 @@ internal static class ClusterDocument
             ["role"] = listed.Role,
             ["state"] = listed.State,
             ["api_url"] = member.ApiUrl,
+            ["site"] = member.Site,
             ["host"] = listed.Address?.Host.ToLowerInvariant(),
             ["port"] = listed.Address?.Port,
             ["timeline"] = member.Timeline.IsKnown ? member.Timeline.Value : null,

@@ -56,6 +56,7 @@ internal static class StatusDocument
             ["database_system_identifier"] = identifier is "" ? null : identifier,
             ["pending_restart"] = JsonText.Flag(!status.PendingRestart.IsDefaultOrEmpty),
             ["pending_restart_reason"] = MemberRecord.DescribePendingRestart(status.PendingRestart),
+            ["site"] = status.View?.Site,
             ["patroni"] = BuildPatroniSection(status.Scope, status.Name.Value),
             ["scheduled_restart"] = JsonInput.Parse(status.ScheduledRestart?.Json).CopyField(),
             ["watchdog_failed"] = JsonText.Flag(status.Guard.WatchdogProblem is not null),

@@ -45,6 +45,8 @@ internal sealed record MemberSnapshot
     /// </summary>
     public required string Role { get; init; }
 
+    public string? Site { get; init; }
+
     /// <summary>The state that the member reports, such as <c>streaming</c>; null if it does not respond.</summary>
     public string? State { get; init; }
 

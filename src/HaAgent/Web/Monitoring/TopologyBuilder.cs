@@ -26,6 +26,7 @@ internal sealed class TopologyBuilder(ClusterSurvey survey)
             Role = report is null ? "left" : listed.Role,
             Address = listed.Address is var (host, port) ? $"{host}:{port}" : null,
             Agent = listed.Agent,
+            Site = member.Site,
             State = report?.ReplicationState ?? report?.State,
             Upstream = listed.IsLeader || report is null ? null : FindUpstream(member, report)?.Value,
             Timeline = report?.Document.GetTimeline("timeline") is { IsKnown: true } timeline ? timeline.Value : null,

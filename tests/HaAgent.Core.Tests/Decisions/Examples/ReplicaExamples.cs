@@ -469,6 +469,29 @@ internal static class ReplicaExamples
             Given.Replica().ReplayPaused().WithLeaderLost().WithUnreachablePeer("a").WithPeer("c", DefaultLsn)
         ),
         Expect<Decision.Wait>(
+            ReasonId.PeerIsInPreferredSite,
+            "There is no leader, and a replica at the same LSN is in the last leader's site",
+            Given.WithSites(Given.Replica()).WithLeaderLost().WithUnreachablePeer("a").WithPeer("c", DefaultLsn)
+        ),
+        Expect<Decision.SetSwitchoverCandidate>(
+            ReasonId.RequestCandidateChosenInSite,
+            "A switchover names the site of a replica",
+            Given
+                .WithSites(Given.Primary())
+                .WithPeer("b", DefaultLsn)
+                .WithFailoverRequest("a", "")
+                .WithCluster(c => c with { Failover = c.Failover with { Site = "west" } })
+        ),
+        Expect<Decision.SetSwitchoverCandidate>(
+            ReasonId.RequestCandidateChosenInSite,
+            "A switchover in a standby cluster names the site of a replica",
+            Given
+                .WithSites(Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster())
+                .WithPeer("b", DefaultLsn)
+                .WithFailoverRequest("a", "")
+                .WithCluster(c => c with { Failover = c.Failover with { Site = "west" } })
+        ),
+        Expect<Decision.Wait>(
             ReasonId.PeerHasHigherPriority,
             "There is no leader, and a replica at the same LSN has a higher priority",
             Given

@@ -53,7 +53,7 @@ public class RequestFuzzTests
                 return;
             }
 
-            var (leader, candidate, at, _) = request;
+            var (leader, candidate, at, _, _) = request;
             var node = new NodeWithRecords("a").Put("failover", FailoverRecord.Write(leader, candidate, at));
             node.RunUntilStable();
 

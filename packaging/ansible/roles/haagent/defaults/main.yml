@@ -25,6 +25,7 @@ haagent_ca_key: ""
 haagent_certificate_days: 825
 haagent_certificate_names: []
 haagent_hardening: "{{ not _haagent_has_scripts }}"
+haagent_site: ""
 haagent_local_config: {}
 haagent_dynamic_config: {}
 haagent_package: ""

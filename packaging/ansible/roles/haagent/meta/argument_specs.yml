@@ -127,6 +127,9 @@ argument_specs:
           Sandboxes the service, which prevents C(sudo). The default is true unless your variables name a script, such
           as a callback or an C(archive_command).
         type: bool
+      haagent_site:
+        description: The data center or zone of the host.
+        type: str
       haagent_local_config:
         description: Settings to merge into the agent's file, such as C(tags). They may differ between the hosts.
         type: dict

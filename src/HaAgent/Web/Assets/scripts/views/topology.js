@@ -21,7 +21,17 @@ export function topologyPanel({ cluster }) {
     <div class="topology" tabindex="0" role="group" aria-label="Replication tree">
       ${connected ? html`<ul class="tree"><li>${subtree(connected)}</li></ul>` : nothing}
       ${detached.length > 0 ? detachedTrees(detached) : nothing}
+      ${cluster.why.sites.length > 0 ? html`<ul class="sites">${cluster.why.sites.map(site)}</ul>` : nothing}
     </div>`);
+}
+
+function site({ name, members, outcome, is_tolerated: isTolerated }) {
+  return html`
+    <li class="detached">
+      <h3>Site ${name} ${isTolerated ? nothing : badge("warning", "at risk")}</h3>
+      <p class="member-name">${members.join(", ") || "No members"}</p>
+      <p class="muted small">If it is lost, ${outcome}.</p>
+    </li>`;
 }
 
 function applyFindings(member, cluster) {
@@ -45,7 +55,8 @@ function buildTrees(members) {
   const remaining = new Set(members);
   const take = (member) => {
     remaining.delete(member);
-    const standbys = [...remaining].filter(({ upstream }) => upstream === member.name);
+    const standbys = [...remaining].filter(({ upstream }) => upstream === member.name)
+      .sort((a, b) => (a.site ?? "").localeCompare(b.site ?? ""));
     return { member, standbys: standbys.map(take) };
   };
 
@@ -86,7 +97,7 @@ function node(member) {
         <span class="member-name">${icon(isLeader(member) ? "leader" : "database")}${member.name}</span>
         <span class="node-role">${formatRole(member.role)}</span>
       </p>
-      <p class="muted small">${[member.address, timeline].filter(Boolean).join(" · ")}</p>
+      <p class="muted small">${[member.site, member.address, timeline].filter(Boolean).join(" · ")}</p>
       <p class="node-badges">
         ${stateBadge(member)}
         ${faultBadges(member.faults)}

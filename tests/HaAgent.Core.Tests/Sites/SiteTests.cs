@@ -1,0 +1,102 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Sync;
+using HaAgent.Core.Tests.Decisions;
+using HaAgent.Core.Tests.Explanations;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Core.Tests.Sites;
+
+public class SiteTests
+{
+    [Theory]
+    [InlineData(0, "c")]
+    [InlineData(8, "b")]
+    public void ElectsByWalThenSiteThenPriority(int lagOfLocal, string winner)
+    {
+        var survey = SurveyBuilder
+            .Healthy(Given.WithSites(Given.Primary()))
+            .WithTags("b", Tags.None with { FailoverPriority = 9 })
+            .Behind("c", lagOfLocal);
+
+        Assert.Equal([winner], ClusterExplainer.Explain(survey).Successors);
+    }
+
+    [Theory]
+    [InlineData("east", ReasonId.CloneFromLeader)]
+    [InlineData("west", ReasonId.CloneFromReplica)]
+    [InlineData("north", ReasonId.CloneFromReplica)]
+    public void ClonesFromOwnSite(string site, ReasonId expected) =>
+        Given
+            .WithSites(Given.EmptyDirectory("c"))
+            .WithCluster(cluster =>
+                cluster with
+                {
+                    Members =
+                    [
+                        .. cluster.Members.Select(member => member with { Tags = Tags.None with { CloneFrom = true } }),
+                    ],
+                }
+            )
+            .With(view => view with { Site = site })
+            .AssertDecision<Decision.StartJob>(expected);
+
+    [Theory]
+    [InlineData(CrossSiteMode.Any, SyncMode.Quorum, 1, "cb")]
+    [InlineData(CrossSiteMode.PreferLocal, SyncMode.Quorum, 1, "c")]
+    [InlineData(CrossSiteMode.PreferRemote, SyncMode.Quorum, 1, "b")]
+    [InlineData(CrossSiteMode.PreferRemote, SyncMode.On, 2, "bc")]
+    [InlineData(CrossSiteMode.LocalOnly, SyncMode.On, 2, "c")]
+    [InlineData(CrossSiteMode.RemoteOnly, SyncMode.On, 2, "b")]
+    [InlineData(CrossSiteMode.Balanced, SyncMode.On, 1, "b")]
+    public void ChoosesSynchronousStandbysBySite(CrossSiteMode crossSite, SyncMode mode, int count, string expected)
+    {
+        NodeView view = Given.WithSites(Given.Primary());
+        var local = new WalSender(
+            1,
+            "",
+            "c",
+            null,
+            WalSenderState.Streaming,
+            WalSenderSyncState.Sync,
+            0,
+            Given.DefaultLsn
+        );
+        var sql = view.Sql()! with
+        {
+            WalSenders = [local, local with { ApplicationName = "b", SyncState = WalSenderSyncState.Async }],
+        };
+        var settings = SyncSettings.Off with { Mode = mode, NodeCount = count, CrossSite = crossSite };
+
+        Assert.Equal(
+            expected,
+            string.Concat(
+                SyncCandidates.SelectStandbys(sql, view.Cluster!, settings, view.Self, _ => false, site: "east")
+            )
+        );
+    }
+
+    [Theory]
+    [InlineData("b", 1, "b takes over, no acknowledged commit is lost, and the DCS keeps its quorum (2 of 3")]
+    [InlineData("c", 1, "acknowledged commits can be lost, and no member is promoted")]
+    [InlineData("b", 2, "no member is promoted, as the DCS loses its quorum (2 of 4")]
+    public void PredictsLossOfLeadersSite(string standby, int dcsServers, string expected)
+    {
+        var given = Given
+            .WithSites(Given.Primary().WithSyncStandbys(0, standby))
+            .WithSettings(settings =>
+                settings with
+                {
+                    DcsSites = [new("east", dcsServers), new("west", 1), new("north", 1)],
+                }
+            );
+
+        var sites = ClusterExplainer.Explain(SurveyBuilder.Healthy(given)).Sites;
+
+        Assert.Contains(expected, sites[0].Outcome, StringComparison.Ordinal);
+        Assert.Equal([true, true], sites.Skip(1).Select(site => site.IsTolerated));
+    }
+}
