@@ -37,12 +37,14 @@ internal sealed class DemoteClusterCommand : CtlCommand
         "NAME"
     );
 
+    public static readonly OptionSpec[] SourceOptions = [Host, Port, RestoreCommand];
+
     public override CommandSpec Spec { get; } =
         new(
             "demote-cluster",
             "Turn a cluster into a standby cluster.",
             [CommonOptions.OptionalCluster],
-            [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
+            [.. SourceOptions, Slot, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,
@@ -67,19 +69,23 @@ internal sealed class DemoteClusterCommand : CtlCommand
             throw new CtlException("At least --host, --port or --restore-command should be specified");
         }
 
+        return new ClusterRoleChange(context, "demote", PostgresRole.StandbyLeader).RunAsync(args, ReadSource(args));
+    }
+
+    /// <summary>Returns the keys of <c>standby_cluster</c> that the options give.</summary>
+    public static JsonObject ReadSource(ParsedArguments args)
+    {
         if (args.GetNumber(Port) is < 1 or > ushort.MaxValue)
         {
             throw new CtlException($"--port is {args.GetText(Port)}, but must be a number from 1 to 65535");
         }
 
-        var standby = new JsonObject
+        return new JsonObject
         {
             ["host"] = args.GetText(Host),
             ["port"] = (int?)args.GetNumber(Port),
             ["restore_command"] = args.GetText(RestoreCommand),
             ["primary_slot_name"] = args.GetText(Slot),
         }.WithoutNulls();
-
-        return new ClusterRoleChange(context, "demote", PostgresRole.StandbyLeader).RunAsync(args, standby);
     }
 }

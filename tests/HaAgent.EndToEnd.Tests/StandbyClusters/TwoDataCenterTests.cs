@@ -170,6 +170,71 @@ public class TwoDataCenterTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task SwitchesInOneOperation_AndResumesOrUndoesIt()
+    {
+        var slots = new JsonObject { ["link"] = new JsonObject { ["type"] = "physical" } };
+        await StartAsync(
+            new ClusterOptions
+            {
+                Scope = "east",
+                Nodes = 2,
+                UseWitness = false,
+                DcsOverrides = new() { ["slots"] = slots },
+            }
+        );
+        var east = Cluster;
+        var west = await StartStandbyClusterAsync(
+            new JsonObject
+            {
+                ["host"] = "127.0.0.1,127.0.0.1",
+                ["port"] = string.Join(',', east.Nodes.Select(FormatPort)),
+                ["primary_slot_name"] = "link",
+            }
+        );
+        TestNode[] all = [.. east.Nodes, .. west.Nodes];
+        await using var writer = WriterClient.StartOnEach(
+            [.. all.Select(node => node.ConnectionString)],
+            WriteInterval
+        );
+
+        await RunCtlAsync(east, "switchover-cluster", "--to", "west", "--dry-run");
+        Assert.Empty(await west.GetWritableNodesAsync());
+        await SwitchAsync(east, west);
+        TestArtifacts.RecordMeasurement(
+            "write gap of switchover-cluster",
+            writer.GetLongestInterruption().Duration,
+            "none"
+        );
+        Assert.DoesNotContain("physical", (await east.ReadDcsKeyAsync("config"))!.Value, StringComparison.Ordinal);
+
+        // An interrupted switchover from west leaves the demotion and the ID. First undo it, then finish it.
+        foreach (var (from, to) in new[] { (east, west), (west, east) })
+        {
+            await RunCtlAsync(
+                west,
+                "demote-cluster",
+                "--host",
+                "127.0.0.1",
+                "--port",
+                FormatPort(await WaitForStandbyLeaderAsync(east))
+            );
+            Assert.Equal(1, (await from.Ctl.RunAsync(["switchover-cluster", "--to", to.Scope, "--force"])).ExitCode);
+            await RunCtlAsync(from, "edit-config", "--set", "haagent.cluster_switch=test");
+            await RunCtlAsync(to, "edit-config", "--set", "haagent.cluster_switch=test");
+            await SwitchAsync(from, to);
+        }
+
+        await AssertNoRowsLostAsync(writer, all);
+
+        async Task SwitchAsync(TestCluster from, TestCluster to)
+        {
+            await RunCtlAsync(from, "switchover-cluster", "--to-config", to.Nodes[0].ConfigurationFile);
+            Assert.Empty(await from.GetWritableNodesAsync());
+            await writer.WaitForCommitAsync(ShortTimeout);
+        }
+    }
+
+    [Fact]
     public async Task SurvivesLossOfStandbyLeaderAndThenOfPrimaryCluster()
     {
         var remote = await StartAsync(

@@ -1,0 +1,145 @@
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Ctl.StandbyClusters;
+
+/// <summary>The checks before a <see cref="ClusterSwitch"/> begins or continues. They change no setting.</summary>
+internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
+{
+    private readonly List<DryRunCheck> _checks = [];
+
+    private bool HasPassed => _checks.TrueForAll(check => check.Status != DryRunStatus.Failed);
+
+    public async Task<DryRunResult> RunAsync(bool allowsSlotLoss)
+    {
+        CheckCluster(source);
+        CheckCluster(target);
+        FailIf(
+            source.Cluster.Initialize != target.Cluster.Initialize,
+            "The clusters have different system identifiers."
+        );
+        FailIf(
+            source.Cluster.Members.Any(member => member.ApiUrl == target.Cluster.LeaderMember?.ApiUrl),
+            "Both names refer to the same cluster."
+        );
+        FailIf((source.Standby ?? target.Standby) is null, $"{target.Name} is not a standby cluster.");
+        FailIf(
+            source.Standby is not null
+                && target.Standby is not null
+                && (source.SwitchId is null || source.SwitchId != target.SwitchId),
+            "Both are standby clusters, and no switchover between them is unfinished. See promote-cluster."
+        );
+        if (HasPassed && source.Standby is null)
+        {
+            CheckSlots(allowsSlotLoss);
+            await CheckReplicationAsync();
+        }
+
+        string[] steps =
+        [
+            $"Demote {source.Name}. Its primary shuts down cleanly, and writes stop.",
+            $"Verify that {target.Name} has all WAL up to the final LSN.",
+            $"Promote {target.Name}.",
+            $"Wait until {target.Name} accepts writes and {source.Name} follows it.",
+        ];
+        var remaining = (source.Standby, target.Standby) switch
+        {
+            (null, _) => steps,
+            (_, null) => steps[^1..],
+            _ => steps[1..],
+        };
+        return HasPassed
+            ? new(true, $"The writes would move from {source.Name} to {target.Name}.", [], [.. _checks], [.. remaining])
+            : new(false, "The switchover would fail.", [], [.. _checks], []);
+    }
+
+    private void CheckCluster(SwitchSide side)
+    {
+        var problem = side switch
+        {
+            { Cluster.LeaderMember: null } => "has no leader",
+            { Leader.Error: { } error } => $"has a leader that does not respond: {error.TrimEnd('.')}",
+            { Leader.IsPatroni: true } => "has a leader that runs Patroni. Switch over to an HaAgent member first",
+            { Survey.Settings.Pause: true } => "is paused. Resume it first",
+            { Cluster.Operations.Last.IsRunning: true } => "is running an operation. Wait for it, or abort it",
+            _ => null,
+        };
+        _checks.Add(
+            problem is null
+                ? new(DryRunStatus.Ok, $"{side.Name} is led by {side.Leader.Name}.")
+                : new(DryRunStatus.Failed, $"{side.Name} {problem}.")
+        );
+    }
+
+    private void CheckSlots(bool allowsSlotLoss)
+    {
+        var slot = target.Standby?.Slot;
+        var permanent = source.Survey.Settings.PermanentSlots.ToLookup(entry => entry.IsPhysical, entry => entry.Name);
+        var lost = permanent[false]
+            .Union(source.Cluster.LeaderMember!.Slots)
+            .Except(permanent[true])
+            .Where(name => name != slot)
+            .ToList();
+        if (lost.Count > 0)
+        {
+            _checks.Add(
+                new(
+                    allowsSlotLoss ? DryRunStatus.Warning : DryRunStatus.Failed,
+                    $"These slots do not move to {target.Name}: {string.Join(", ", lost)}. --allow-slot-loss accepts that."
+                )
+            );
+        }
+
+        var canHoldSlot =
+            target.Survey.Settings.UseSlots && target.Cluster.Members.All(member => member.Name.ToSlotName() != slot);
+        FailIf(
+            slot is not null && !canHoldSlot,
+            $"{target.Name} cannot provide the slot {slot}. It needs use_slots, and no member of that name."
+        );
+    }
+
+    private async Task CheckReplicationAsync()
+    {
+        FailIf(!source.IsWritable, $"{source.Name} has no running primary.");
+        FailIf(
+            target.Leader.Answer is { ReplayPaused: true }
+                || PythonTruth.IsTruthy(StandbyCluster.FindSection(target.Config)?[StandbySchema.ApplyDelay.Key]),
+            $"WAL replay in {target.Name} is paused or delayed. Let it catch up first."
+        );
+        if (source.Survey.Settings.Sync.IsOn && SyncSchema.Mode.ReadOrDefault(target.Config) == SyncMode.Off)
+        {
+            _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} has not."));
+        }
+
+        if (target.Standby?.Address != "")
+        {
+            // The proof needs this login later, when writes have already stopped.
+            var reply = await target.CheckPromotionAsync();
+            FailIf(
+                !reply.Text.Contains("still accepts writes", StringComparison.Ordinal),
+                $"{target.Name} cannot query the primary of {source.Name}: {reply.Describe()}."
+            );
+            FailIf(target.Leader.Answer is not { IsStreaming: true }, $"{target.Name} is not streaming.");
+        }
+
+        if (target.Leader.Answer is { } answer)
+        {
+            var lag = Math.Max(0, source.Survey.LeaderPosition.AheadOf(answer.Replayed).Value);
+            _checks.Add(
+                new(
+                    lag > source.Survey.Settings.MaximumLagOnFailover.Value ? DryRunStatus.Warning : DryRunStatus.Ok,
+                    $"{target.Name} has {lag} bytes of WAL left to replay."
+                )
+            );
+        }
+    }
+
+    private void FailIf(bool hasFailed, string problem)
+    {
+        if (hasFailed)
+        {
+            _checks.Add(new(DryRunStatus.Failed, problem));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using System.Text.Json.Nodes;
+using HaAgent.Client.Requests;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Editing;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Events;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.Rest;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Ctl.StandbyClusters;
+
+/// <summary>A snapshot of one of the two clusters of a <see cref="ClusterSwitch"/>.</summary>
+internal sealed record SwitchSide(CtlContext Context, ClusterSurvey Survey, JsonObject Config)
+{
+    public string Name => Survey.Scope;
+
+    public ClusterState Cluster => Survey.Cluster;
+
+    /// <summary>The configured source, which the members may not follow yet; null for a primary cluster.</summary>
+    public StandbyCluster? Standby => StandbyCluster.Read(Config);
+
+    public MemberReport Leader => Survey.GetReport(Cluster.LeaderName);
+
+    public string? SwitchId => SiteSchema.SwitchId.ReadOrDefault(Config);
+
+    public bool IsWritable => Leader.Answer is { InRecovery: false };
+
+    /// <exception cref="CtlException">The DCS is unavailable, or the cluster has no configuration.</exception>
+    public static async Task<SwitchSide> ReadAsync(CtlContext context)
+    {
+        var cluster = await context.Dcs.ReadAsync();
+        var config = cluster.Config
+            ?? throw new CtlException(
+                $"The cluster {context.ClusterName} does not exist, or its configuration is unreadable."
+            );
+        return new(context, await MemberSurvey.CollectAsync(context, cluster), StoredConfig.Parse(config));
+    }
+
+    /// <summary>Asks the standby leader whether it has every commit of its source. The status is then 200.</summary>
+    public Task<MemberReply> CheckPromotionAsync() =>
+        Context.Api.SendAsync(
+            HttpMethod.Post,
+            Cluster.LeaderMember!,
+            "check-promotion",
+            body: null,
+            CtlMemberClient.LongOperationTimeout
+        );
+
+    /// <summary>Writes the configuration unless it has changed since this snapshot. The patch may be empty.</summary>
+    public async Task PatchAsync(JsonObject patch)
+    {
+        var after = Config.DeepClone().AsObject();
+        if (patch.Count > 0)
+        {
+            MergePatch.Apply(after, patch);
+            await ChangeValidator.ValidateAsync(Context, Cluster, Config, after);
+            await ChangeAnnouncement.SendAsync(Context, Cluster, RequestSubjects.ForConfig(after));
+        }
+
+        await Context.Dcs.WriteOrFailAsync(
+            DcsRecord.Config,
+            JsonText.Compact(after),
+            Cluster.ConfigVersion,
+            $"the change of the configuration of {Name}"
+        );
+    }
+}
