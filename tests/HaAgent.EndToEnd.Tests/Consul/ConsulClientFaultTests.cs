@@ -1,15 +1,16 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Consul;
 
 namespace HaAgent.EndToEnd.Tests.Consul;
 
 /// <summary>Tests faults of the Consul client agent on the primary's host.</summary>
-public class ConsulClientFaultTests : ConsulFaultTestBase
+public class ConsulClientFaultTests : FaultTestBase
 {
     [Fact]
     public async Task KeepsOneWriterAndAllRows_WhenLocalAgentFails()
     {
-        await PrepareHostsAsync();
+        await PrepareConsulAsync();
         await Cluster.StartAgentsAsync();
 
         await RunFaultAsync("the local agent is killed and restarted", KillAndRestartAsync);

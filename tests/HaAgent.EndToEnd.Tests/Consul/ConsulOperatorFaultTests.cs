@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Processes;
@@ -6,7 +7,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Consul;
 
 /// <summary>Tests what an operator can do to the tokens, the sessions and the data of Consul.</summary>
-public class ConsulOperatorFaultTests : ConsulFaultTestBase
+public class ConsulOperatorFaultTests : FaultTestBase
 {
     private const string WrongToken = "00000000-dead-beef-0000-000000000000";
 
@@ -15,7 +16,7 @@ public class ConsulOperatorFaultTests : ConsulFaultTestBase
     [Fact]
     public async Task KeepsOneWriterAndAllRows_WhenOperatorInterferes()
     {
-        await PrepareHostsAsync(useAcls: true);
+        await PrepareConsulAsync(useAcls: true);
         await AssertWrongTokenIsRefusedAtStartupAsync(Cluster.Nodes[0]);
         foreach (var node in Cluster.Nodes)
         {

@@ -1,15 +1,16 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Consul;
 
 /// <summary>Tests faults of the Consul servers and of the network.</summary>
-public class ConsulServerFaultTests : ConsulFaultTestBase
+public class ConsulServerFaultTests : FaultTestBase
 {
     [Fact]
     public async Task KeepsOneWriterAndAllRows_WhenServersFailOrAreUnreachable()
     {
-        await PrepareHostsAsync();
+        await PrepareConsulAsync();
         await Cluster.StartAgentsAsync();
 
         await RunFaultAsync("the Raft leader is killed", KillRaftLeaderAsync);

@@ -31,7 +31,7 @@ public class MixedConsulTests() : MixedClusterTestBase(PatroniRelease.Newest)
                 await WaitForOwnLeaseAsync(candidate);
                 await writer.WaitForCommitAsync(StepTimeout);
                 TestArtifacts.RecordMeasurement(
-                    $"mixed cluster on Consul: write gap of a switchover to {(candidate == patroni ? "Patroni" : "HaAgent")} with the tool of {tool}",
+                    $"mixed cluster on {Dcs}: write gap of a switchover to {(candidate == patroni ? "Patroni" : "HaAgent")} with the tool of {tool}",
                     writer.GetLongestInterruption(started).Duration,
                     "none"
                 );
@@ -41,4 +41,9 @@ public class MixedConsulTests() : MixedClusterTestBase(PatroniRelease.Newest)
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
     }
+}
+
+public sealed class MixedZooKeeperTests : MixedConsulTests
+{
+    protected override TestDcsKind Dcs => TestDcsKind.ZooKeeper;
 }

@@ -26,6 +26,7 @@ using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Kubernetes;
 using HaAgent.Simulation.Postgres;
+using HaAgent.Simulation.ZooKeeper;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Simulation.Agents;
@@ -42,6 +43,8 @@ internal sealed record SimAgentEnvironment
     public required SimConsul? Consul { get; init; }
 
     public required SimKubernetes? Kubernetes { get; init; }
+
+    public required SimEtcd? ZooKeeper { get; init; }
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
@@ -389,6 +392,13 @@ internal sealed class SimAgent
                 random.ToRandom(),
                 log
             );
+        }
+
+        if (_environment.ZooKeeper is { } servers)
+        {
+            return SimZooKeeperStream
+                .CreateBackend(servers, Process, scope, name)
+                .Start(settings.Timing, _clock, random.ToRandom(), log);
         }
 
         var options = EtcdOptions.Read(_environment.Etcd, scope, null, name);

@@ -1,4 +1,7 @@
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Sessions;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Checkers;
 
@@ -13,18 +16,15 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
     /// </summary>
     private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
 
+    private readonly Dictionary<string, TimeSpan> _renewalEnds = TrackRenewals(cluster);
+
     public long CheckCount { get; private set; }
 
     /// <summary>Compares the lease expiry that the agent assumes with the expiry in etcd.</summary>
     /// <param name="leaseEnd">The lease expiry that the agent assumes, in ticks of its host's clock.</param>
     public void OnGuardArmed(SimNode node, long leaseEnd, long leaseId)
     {
-        if (
-            leaseId == 0
-            || exemptions.IsLockUnreliable
-            || (cluster.KeyMirror?.GetRemainingLeaseTime(leaseId) ?? cluster.Etcd.GetRemainingLeaseTime(leaseId))
-                is not { } remaining
-        )
+        if (leaseId == 0 || exemptions.IsLockUnreliable || GetRemainingTime(leaseId) is not { } remaining)
         {
             return;
         }
@@ -46,4 +46,33 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
             );
         }
     }
+
+    private static Dictionary<string, TimeSpan> TrackRenewals(SimCluster cluster)
+    {
+        var ends = new Dictionary<string, TimeSpan>();
+        cluster.Etcd.KeyChanged += change =>
+        {
+            if (
+                cluster.Plan.HasZooKeeper
+                && change
+                    is {
+                        Path: SimCluster.Prefix + RenewalRecord.KeyName,
+                        Cause.Kind: KeyChangeCause.Client,
+                        After: { } key
+                    }
+            )
+            {
+                var record = JsonNode.Parse(key.Value.Span)!;
+                ends[(string)record["session"]!] =
+                    cluster.World.Time.Now + TimeSpan.FromSeconds((double)record["seconds"]!);
+            }
+        };
+        return ends;
+    }
+
+    /// <summary>On ZooKeeper, the committed renewal record guarantees the lease, and the session does not.</summary>
+    private TimeSpan? GetRemainingTime(long leaseId) =>
+        cluster.Plan.HasZooKeeper
+            ? _renewalEnds.GetValueOrDefault($"{leaseId:x}") - cluster.World.Time.Now
+            : cluster.KeyMirror?.GetRemainingLeaseTime(leaseId) ?? cluster.Etcd.GetRemainingLeaseTime(leaseId);
 }

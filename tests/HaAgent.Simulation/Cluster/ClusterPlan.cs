@@ -40,6 +40,12 @@ internal sealed record ClusterPlan
     /// <summary>Whether the agents use Kubernetes, as in every fifteenth history from seed 46 on.</summary>
     public bool HasKubernetes { get; init; }
 
+    /// <summary>Whether the agents use ZooKeeper, as in every fifteenth history from seed 1007 on.</summary>
+    public bool HasZooKeeper { get; init; }
+
+    /// <summary>If set, the members alternate between two sites, and this is <c>synchronous_cross_site</c>.</summary>
+    public string? CrossSite { get; init; }
+
     /// <summary><c>consul.consistency</c>: the consistency mode of blocking queries.</summary>
     public ConsulConsistency ConsulConsistency { get; init; }
 
@@ -141,8 +147,15 @@ internal sealed record ClusterPlan
         var slots = SimRandom.Create(seed, "slots");
         var hasConsul = seed >= FirstConsulSeed && seed % 5 == 0;
         var hasKubernetes = seed > FirstConsulSeed && seed % 15 == 1;
+        var hasZooKeeper = seed > 1000 && seed % 15 == 2;
+        var hasEtcd = !hasConsul && !hasKubernetes && !hasZooKeeper;
         var plan = new ClusterPlan
         {
+            HasZooKeeper = hasZooKeeper,
+            CrossSite =
+                seed > 1000 && seed % 4 == 0
+                    ? SimRandom.Create(seed, "sites").Pick(["prefer_local", "prefer_remote", "balanced"])
+                    : null,
             HasPhysicalSlot = slots.NextBool(0.3),
             HasLogicalSlot = slots.NextBool(0.3),
             SyncMode = sync.Pick(["off", "off", "on", "quorum"]),
@@ -162,14 +175,14 @@ internal sealed record ClusterPlan
             MayRemoveData = true,
             PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
-            HasOldEtcd = random.NextBool(0.25) && !hasConsul && !hasKubernetes,
+            HasOldEtcd = random.NextBool(0.25) && hasEtcd,
             HasKubernetes = hasKubernetes,
             HasConsul = hasConsul,
             ConsulConsistency = SimRandom.Create(seed, "consistency").Pick(Enum.GetValues<ConsulConsistency>()),
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
             HasScripts = random.NextBool(0.3),
-            HasEtcdAuthentication = random.NextBool(0.5) && !hasConsul && !hasKubernetes,
+            HasEtcdAuthentication = random.NextBool(0.5) && hasEtcd,
         };
         return hasShortTtl && SimRandom.Create(seed, "profile").NextBool(0.6) ? plan.WithFastProfile() : plan;
     }
@@ -217,7 +230,10 @@ internal sealed record ClusterPlan
         SyncMode == "off"
             ? ""
             : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{ToJson(IsStrict)},"
-                + $"\"synchronous_node_count\":{SyncNodeCount},";
+                + $"\"synchronous_node_count\":{SyncNodeCount},"
+                + CrossSiteJson;
+
+    private string CrossSiteJson => CrossSite is null ? "" : $"\"synchronous_cross_site\":\"{CrossSite}\",";
 
     private string SlotsJson =>
         (HasPhysicalSlot, HasLogicalSlot) switch
@@ -240,7 +256,8 @@ internal sealed record ClusterPlan
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout ?? 300}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
-                + $"{(HasKubernetes ? ", Kubernetes" : "")}"
+                + $"{(HasKubernetes ? ", Kubernetes" : "")}{(HasZooKeeper ? ", ZooKeeper" : "")}"
+                + $"{(CrossSite is null ? "" : $", sites ({CrossSite})")}"
                 + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsul ? $", Consul ({ConsulConsistency})" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );

@@ -52,10 +52,12 @@ internal sealed class SimNode
             )
             {
                 WalKey = $"key-{host}",
+                Site = cluster.Plan.CrossSite is null ? null : $"site{host.Name[^1] % 2}",
             },
             Etcd = cluster.Plan.RealEtcd is { } real ? new() { ["hosts"] = real.Hosts } : BuildEtcdSection(cluster),
             Consul = cluster.Consul,
             Kubernetes = cluster.Kubernetes,
+            ZooKeeper = cluster.Plan.HasZooKeeper ? cluster.Etcd : null,
             ConnectToEtcd = cluster.Plan.RealEtcd?.Connect ?? cluster.Etcd.Connect,
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,

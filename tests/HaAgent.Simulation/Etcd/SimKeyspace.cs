@@ -124,7 +124,7 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
     }
 
     /// <param name="flags">Consul's flags. They are stored as the version, which the etcd client never reads.</param>
-    public void Put(PutRequest put, long revision, long flags = 0)
+    public void Put(PutRequest put, long revision, long flags = 0, long? createdAt = null)
     {
         var path = put.Key.ToStringUtf8();
         var before = Find(path);
@@ -134,7 +134,7 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
             Value = put.Value,
             Lease = put.IgnoreLease ? before?.Lease ?? 0 : put.Lease,
             Version = flags,
-            CreateRevision = before?.CreateRevision ?? revision,
+            CreateRevision = createdAt ?? before?.CreateRevision ?? revision,
             ModRevision = revision,
         };
         _keys[path] = after;

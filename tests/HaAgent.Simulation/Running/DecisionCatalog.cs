@@ -223,8 +223,8 @@ internal static class DecisionCatalog
             WriteFaultPollingCandidates
         ),
         .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
-        .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen),
-        .. Kinds<Decision.Wait>(PeerHasMoreSlots, PeerHasLessToReplay),
+        .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen, RequestCandidateChosenInSite),
+        .. Kinds<Decision.Wait>(PeerIsInPreferredSite, PeerHasMoreSlots, PeerHasLessToReplay),
         .. Kinds<Decision.Fence>(WatchdogUnusable, FailsafePromiseActive, NotListedInFailsafe),
         .. Kinds<Decision.ReleaseLock>(
             UnsupportedSettings,

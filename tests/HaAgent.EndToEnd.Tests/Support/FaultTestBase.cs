@@ -1,20 +1,19 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
-namespace HaAgent.EndToEnd.Tests.Consul;
+namespace HaAgent.EndToEnd.Tests.Support;
 
 /// <summary>
-/// The base class of tests that inject faults into three Consul servers and three database hosts in synchronous mode.
-/// Each host is a network namespace with its own Consul client agent.
+/// The base class of tests that inject faults into three DCS servers and the database hosts in synchronous mode.
+/// Each host is a network namespace.
 /// </summary>
 /// <remarks>The tests of one class run in sequence, so each cluster has a class of its own.</remarks>
-public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
+public abstract class FaultTestBase : ClusterTestBase, IAsyncLifetime
 {
     protected static readonly TimeSpan ReactionTimeout = TimeSpan.FromSeconds(120);
 
@@ -38,25 +37,31 @@ public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
     }
 
     /// <summary>Starts Consul, but no agent. Skips the test if network namespaces are unavailable.</summary>
-    protected async Task PrepareHostsAsync(bool useAcls = false)
+    protected async Task PrepareConsulAsync(bool useAcls = false) =>
+        await PrepareAsync(
+            await CreateHostsAsync(["a", "b", "c"]) with
+            {
+                Dcs = TestDcsKind.Consul,
+                Consul = new ConsulSetup { UseAcls = useAcls },
+            }
+        );
+
+    /// <summary>Creates the network, and returns the options for a cluster in it.</summary>
+    protected async Task<ClusterOptions> CreateHostsAsync(string[] names)
     {
         var skipReason = await TestNetwork.GetUnavailableReasonAsync();
         Assert.SkipWhen(skipReason is not null, skipReason ?? "");
-        _network = await TestNetwork.CreateAsync(["a", "b", "c"]);
-        await PrepareAsync(
-            new ClusterOptions
-            {
-                Network = _network,
-                Dcs = TestDcsKind.Consul,
-                DcsMembers = 3,
-                Consul = new ConsulSetup { UseAcls = useAcls },
-                TtlSeconds = (int)Ttl.TotalSeconds,
-                LoopWaitSeconds = 10,
-                RetryTimeoutSeconds = 10,
-                WitnessCommitsLocally = true,
-                DcsOverrides = new JsonObject { ["synchronous_mode"] = true },
-            }
-        );
+        _network = await TestNetwork.CreateAsync(names);
+        return new ClusterOptions
+        {
+            Network = _network,
+            DcsMembers = 3,
+            TtlSeconds = (int)Ttl.TotalSeconds,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 10,
+            WitnessCommitsLocally = true,
+            DcsOverrides = new JsonObject { ["synchronous_mode"] = true },
+        };
     }
 
     /// <summary>
@@ -89,7 +94,7 @@ public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
         ]);
         var gap = writer.GetLongestInterruption(started).Duration;
         SoakReport.Add(
-            $"Consul: {name}",
+            $"{Cluster.Dcs.Kind.GetName()}: {name}",
             1,
             string.Create(
                 CultureInfo.InvariantCulture,
@@ -121,12 +126,12 @@ public abstract class ConsulFaultTestBase : ClusterTestBase, IAsyncLifetime
             return await leader.IsWritableAsync();
         });
 
-    /// <summary>Waits until both replicas stream and commits wait for one of them, and returns the leader.</summary>
+    /// <summary>Waits until all replicas stream and commits wait for one of them, and returns the leader.</summary>
     private Task<TestNode> WaitUntilSynchronousAsync() =>
-        Eventually.FindAsync("the leader has two replicas, one of them synchronous", ReactionTimeout, async () =>
+        Eventually.FindAsync("the leader has all replicas, one of them synchronous", ReactionTimeout, async () =>
         {
             if (
-                (await Cluster.GetStreamingReplicasAsync()).Count < 2
+                (await Cluster.GetStreamingReplicasAsync()).Count < Cluster.Nodes.Count - 1
                 || await Cluster.FindLeaderAsync() is not { } leader
             )
             {
