@@ -77,15 +77,18 @@ nav:
       - Synchronous replication: operate/synchronous-replication.md
       - Replication slots: operate/replication-slots.md
       - Standby clusters: operate/standby-clusters.md
+      - Several data centers: operate/sites.md
       - Backups: operate/backup.md
       - Restores: operate/restore.md
       - DCS outages: operate/etcd-outages.md
+      - Change the DCS: operate/change-dcs.md
       - Many clusters on one etcd: operate/fleet.md
   - Configure:
       - Configuration files: configure/configuration-files.md
       - PostgreSQL parameters: configure/postgresql-parameters.md
       - etcd: configure/etcd.md
       - Consul: configure/consul.md
+      - ZooKeeper: configure/zookeeper.md
       - Kubernetes: configure/kubernetes.md
       - PgBouncer: configure/pgbouncer.md
       - HAProxy: configure/haproxy.md
