@@ -1,4 +1,5 @@
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 
 namespace HaAgent.Dcs.Records;
 
@@ -10,8 +11,9 @@ namespace HaAgent.Dcs.Records;
 /// </remarks>
 internal static class VanishedLockDetector
 {
+    /// <param name="renewal">The renewal record if the backend has one. A release clears its session.</param>
     /// <returns>Null if there is a leader, or if no earlier state had one.</returns>
-    public static VanishedLock? Detect(ClusterState? previous, ClusterState current)
+    public static VanishedLock? Detect(ClusterState? previous, ClusterState current, string? renewal = null)
     {
         if (current.Leader is not null || previous is null)
         {
@@ -20,13 +22,13 @@ internal static class VanishedLockDetector
 
         if (previous.Leader is { } key)
         {
-            return new VanishedLock(key, FindCause(key, previous, current), IsLeaseAlive(key, current));
+            return new VanishedLock(key, FindCause(key, previous, current), IsLeaseAlive(key, current, renewal));
         }
 
         return previous.VanishedLock is { } known
             ? known with
             {
-                IsLeaseAlive = IsLeaseAlive(known.Key, current),
+                IsLeaseAlive = IsLeaseAlive(known.Key, current, renewal),
             }
             : null;
     }
@@ -39,6 +41,9 @@ internal static class VanishedLockDetector
             _ => LockEndCause.Released,
         };
 
-    private static bool IsLeaseAlive(LeaderKey key, ClusterState current) =>
-        !key.LeaseId.IsNone && current.FindMember(key.Name)?.LeaseId == key.LeaseId;
+    /// <remarks>The result ends failsafe promises, so it is false if the key was provably deleted by hand.</remarks>
+    private static bool IsLeaseAlive(LeaderKey key, ClusterState current, string? renewal) =>
+        !key.LeaseId.IsNone
+        && current.FindMember(key.Name)?.LeaseId == key.LeaseId
+        && JsonInput.Parse(renewal).GetText("session") != key.LeaseId.ToString();
 }
