@@ -109,7 +109,7 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         );
         if (source.Survey.Settings.Sync.IsOn && SyncSchema.Mode.ReadOrDefault(target.Config) == SyncMode.Off)
         {
-            _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} has not."));
+            _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} does not."));
         }
 
         if (target.Standby?.Address != "")

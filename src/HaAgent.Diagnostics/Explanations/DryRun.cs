@@ -232,7 +232,11 @@ public sealed class DryRun
     /// <summary>Records the leader's checks of each candidate. Whether they suffice is left to the rules.</summary>
     private void DescribeCandidates(NodeView view)
     {
-        foreach (var name in _survey.Followers.Where(name => _key.Candidate.IsNone || name == _key.Candidate))
+        foreach (
+            var name in _survey.Followers.Where(name =>
+                _key.Candidate.IsNone ? Candidates.IsInSite(view, name, _key.Site) : name == _key.Candidate
+            )
+        )
         {
             var report = _survey.GetReport(name);
             var conditions = Candidates

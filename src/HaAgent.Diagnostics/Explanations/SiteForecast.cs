@@ -35,7 +35,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             : FindingCatalog.SiteLoss.Warning(
                 cause,
                 evidence: null,
-                "Keep a majority of the DCS and a candidate outside each site. See synchronous_cross_site.",
+                "Outside each site, keep a majority of the DCS, a candidate and, in strict mode, a standby for it.",
                 survey.GetCommands(NodeName.None).Why()
             );
 
@@ -65,10 +65,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
     private static (string, bool) PredictSurvivingLeader(ClusterSurvey survey, string site, bool keepsLock)
     {
         var (leader, sync) = (survey.Cluster.LeaderMember!, survey.Settings.Sync);
-        var hasStandby = survey
-            .Cluster.Members.Where(member => member != leader && member.Site != site)
-            .Any(member => SyncCandidates.MayBeSynchronous(member) && sync.AllowsSite(leader.Site, member.Site));
-        return (keepsLock || survey.Settings.Pause, sync.IsOn && !hasStandby) switch
+        return (keepsLock || survey.Settings.Pause, sync.IsOn && !HasStandby(survey, leader.Name, site)) switch
         {
             (false, _) => ($"{leader.Name} is demoted without losing commits", false),
             (_, true) when sync.IsStrict => (
@@ -79,6 +76,12 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             _ => ($"{leader.Name} stays the leader and loses no commit", true),
         };
     }
+
+    private static bool HasStandby(ClusterSurvey survey, NodeName primary, string lostSite) =>
+        survey
+            .Cluster.Members.Where(member => member.Name != primary && member.Site != lostSite)
+            .Where(SyncCandidates.MayBeSynchronous)
+            .Any(member => survey.Settings.Sync.AllowsSite(survey.Cluster.FindMember(primary)?.Site, member.Site));
 
     private static (string, bool) PredictElection(ClusterSurvey survey, string site, bool hasQuorum)
     {
@@ -91,8 +94,12 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             survey.Settings.Standby is not null
             || (!successors.IsEmpty && successors.All(successor => successor.HasAllCommits));
         var loss = isProtected ? "no acknowledged commit is lost" : "acknowledged commits can be lost";
+        var blocks =
+            survey.Settings.Sync is { IsOn: true, IsStrict: true }
+            && successors.Any(successor => !HasStandby(survey, successor.Name, site));
+        var action = blocks ? "takes over but its commits block for lack of a synchronous standby" : "takes over";
         return hasQuorum && !successors.IsEmpty
-            ? ($"{string.Join(" or ", successors.Select(successor => successor.Name))} takes over, {loss}", true)
+            ? ($"{string.Join(" or ", successors.Select(successor => successor.Name))} {action}, {loss}", !blocks)
             : ($"{loss}, and no member is promoted", false);
     }
 }

@@ -127,6 +127,9 @@ public sealed record HaSettings
     /// <summary>The number of voting DCS servers in each site; empty if it is not configured.</summary>
     public ImmutableDictionary<string, int> DcsSites { get; init; } = [];
 
+    /// <summary>Whether <c>switchover-cluster</c> has begun and not finished.</summary>
+    public bool HasClusterSwitch { get; init; }
+
     /// <summary>This member's tags, from the local configuration.</summary>
     public Tags Tags { get; init; } = Tags.None;
 

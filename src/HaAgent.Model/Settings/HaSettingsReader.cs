@@ -40,6 +40,7 @@ public static class HaSettingsReader
             ShortTiming = profile.Timing ?? timing.Short,
             HasSettingsBesidesPause = document.Any(setting => setting.Key != FailoverSchema.Pause.Key),
             DcsSites = SiteSchema.ReadDcsSites(document),
+            HasClusterSwitch = SiteSchema.SwitchId.ReadOrDefault(document) is not null,
             SilencedFindings = [.. SilenceSchema.ReadIds(document)],
             MaximumLagOnFailover = new(FailoverSchema.MaximumLag.ReadOrDefault(document)),
             PrimaryStartTimeout = startTimeout ?? HaSettings.Default.PrimaryStartTimeout,

@@ -79,6 +79,23 @@ public class SiteTests
         );
     }
 
+    [Fact]
+    public void PredictsBlockedCommits_WhenStrictClusterHasTwoSites()
+    {
+        var given = Given
+            .WithSites(Given.Primary().WithSyncStandbys(0, "b"))
+            .WithSettings(settings =>
+                settings with
+                {
+                    Sync = settings.Sync with { IsStrict = true, CrossSite = CrossSiteMode.RemoteOnly },
+                }
+            );
+
+        var sites = ClusterExplainer.Explain(SurveyBuilder.Healthy(given)).Sites;
+
+        Assert.Equal([false, false], sites.Select(site => site.IsTolerated));
+    }
+
     [Theory]
     [InlineData("b", 1, "b takes over, no acknowledged commit is lost, and the DCS keeps its quorum (2 of 3")]
     [InlineData("c", 1, "acknowledged commits can be lost, and no member is promoted")]

@@ -120,8 +120,11 @@ internal static class ZooKeeperSchema
         Mapping
             .Select(map => map.ToDictionary(entry => entry.Key, entry => TextualForm.Format(entry.Value)))
             .Where(
-                map => map.GetValueOrDefault("sasl", ":").Contains(':'),
-                "needs USER:PASSWORD for sasl. Kerberos is not supported"
+                map =>
+                    map.All(entry =>
+                        entry.Key is "sasl" or "digest" ? entry.Value.Contains(':') : entry.Key != "kerberos"
+                    ),
+                "needs USER:PASSWORD for digest and sasl. Kerberos is not supported"
             ),
         Hidden
     );

@@ -28,9 +28,10 @@ export function topologyPanel({ cluster }) {
 function site({ name, members, outcome, is_tolerated: isTolerated }) {
   return html`
     <li class="detached">
-      <h3>Site ${name} ${isTolerated ? nothing : badge("warning", "at risk")}</h3>
+      <h3>Site ${name}</h3>
       <p class="member-name">${members.join(", ") || "No members"}</p>
       <p class="muted small">If it is lost, ${outcome}.</p>
+      ${isTolerated ? nothing : badge("warning", "Writes would stop")}
     </li>`;
 }
 
@@ -97,8 +98,9 @@ function node(member) {
         <span class="member-name">${icon(isLeader(member) ? "leader" : "database")}${member.name}</span>
         <span class="node-role">${formatRole(member.role)}</span>
       </p>
-      <p class="muted small">${[member.site, member.address, timeline].filter(Boolean).join(" · ")}</p>
+      <p class="muted small">${[member.address, timeline].filter(Boolean).join(" · ")}</p>
       <p class="node-badges">
+        ${member.site ? badge("neutral", member.site) : nothing}
         ${stateBadge(member)}
         ${faultBadges(member.faults)}
         ${lag ? html`<span class="muted small">${lag}</span>` : nothing}
