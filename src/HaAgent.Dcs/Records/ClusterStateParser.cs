@@ -77,7 +77,7 @@ public static class ClusterStateParser
         };
         return state with
         {
-            VanishedLock = VanishedLockDetector.Detect(previous, state, Find(DcsKeys.Renewal)?.Value),
+            VanishedLock = VanishedLockDetector.Detect(previous, state),
             OrphanedLeaderVersion =
                 Find(DcsKeys.Leader) is { } stored && LeaderRecord.IsOrphaned(stored, state.Members)
                     ? stored.Version

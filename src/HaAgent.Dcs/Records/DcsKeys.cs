@@ -31,7 +31,6 @@ public sealed class DcsKeys
 
     internal const string PoolerPause = "haagent/pooler_pause";
     internal const string Operation = "haagent/operation";
-    internal const string Renewal = "haagent/renewal";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.

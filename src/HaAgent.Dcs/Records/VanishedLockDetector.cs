@@ -1,5 +1,4 @@
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Formats;
 
 namespace HaAgent.Dcs.Records;
 
@@ -11,9 +10,8 @@ namespace HaAgent.Dcs.Records;
 /// </remarks>
 internal static class VanishedLockDetector
 {
-    /// <param name="renewal">The renewal record if the backend has one. A release clears its session.</param>
     /// <returns>Null if there is a leader, or if no earlier state had one.</returns>
-    public static VanishedLock? Detect(ClusterState? previous, ClusterState current, string? renewal = null)
+    public static VanishedLock? Detect(ClusterState? previous, ClusterState current)
     {
         if (current.Leader is not null || previous is null)
         {
@@ -22,13 +20,13 @@ internal static class VanishedLockDetector
 
         if (previous.Leader is { } key)
         {
-            return new VanishedLock(key, FindCause(key, previous, current), IsLeaseAlive(key, current, renewal));
+            return new VanishedLock(key, FindCause(key, previous, current), IsLeaseAlive(key, current));
         }
 
         return previous.VanishedLock is { } known
             ? known with
             {
-                IsLeaseAlive = IsLeaseAlive(known.Key, current, renewal),
+                IsLeaseAlive = IsLeaseAlive(known.Key, current),
             }
             : null;
     }
@@ -41,9 +39,6 @@ internal static class VanishedLockDetector
             _ => LockEndCause.Released,
         };
 
-    /// <remarks>The result ends failsafe promises, so it is false if the key was provably deleted by hand.</remarks>
-    private static bool IsLeaseAlive(LeaderKey key, ClusterState current, string? renewal) =>
-        !key.LeaseId.IsNone
-        && current.FindMember(key.Name)?.LeaseId == key.LeaseId
-        && JsonInput.Parse(renewal).GetText("session") != key.LeaseId.ToString();
+    private static bool IsLeaseAlive(LeaderKey key, ClusterState current) =>
+        !key.LeaseId.IsNone && current.FindMember(key.Name)?.LeaseId == key.LeaseId;
 }

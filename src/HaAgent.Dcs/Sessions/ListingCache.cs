@@ -100,9 +100,8 @@ internal sealed class ListingCache(NodeName self, CacheFreshness freshness, Func
             (listing, sequence) = (_current, _sequence);
         }
 
-        // While there is a leader, the renewal key is left out, so that a renewal does not wake every HA loop.
-        var entries = listing.Leader is null ? listing.Entries : listing.Entries.Remove(RenewalRecord.KeyName);
-        IEnumerable<StoredKey> keys = entries.Values.Select(entry => entry.Key);
+        // The renewal key is left out, so that a renewal does not wake the HA loop of every member.
+        IEnumerable<StoredKey> keys = listing.Entries.Remove(RenewalRecord.KeyName).Values.Select(entry => entry.Key);
         Keys.Rebuild(keys, sequence, listing.Epoch);
     }
 }

@@ -17,7 +17,7 @@ namespace HaAgent.Dcs.Sessions;
 /// <remarks>See docs/adr/0049-consul-backend.md.</remarks>
 internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan Guarantee, Instant SeenAt)
 {
-    public const string KeyName = DcsKeys.Renewal;
+    public const string KeyName = "haagent/renewal";
 
     /// <summary>The longest TTL that Consul grants.</summary>
     private static readonly TimeSpan MaxGuarantee = TimeSpan.FromHours(24);

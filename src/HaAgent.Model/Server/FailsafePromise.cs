@@ -11,10 +11,10 @@ namespace HaAgent.Model.Server;
 public sealed record FailsafePromise(NodeName To, Instant GivenAt, Instant Until)
 {
     /// <summary>
-    /// Whether a DCS snapshot taken after the promise was given has shown a leader key. Only then does a later release
-    /// of the leader lock end the promise early.
+    /// Whether a DCS snapshot taken after the promise was given has shown a leader that runs as primary. Only then is
+    /// a member key that shows anything else known to be newer than the promise.
     /// </summary>
-    public bool HasSeenLeaderKey { get; init; }
+    public bool HasSeenPrimary { get; init; }
 
     /// <summary>
     /// Merges this promise with an earlier one. The later expiry applies, so a promise is never shortened.

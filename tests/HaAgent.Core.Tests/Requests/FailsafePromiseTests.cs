@@ -170,6 +170,28 @@ public class FailsafePromiseTests
         Assert.NotNull(GetPromise(LockEndCause.Expired, isLeaseAlive: false));
     }
 
+    /// <summary>The key of a leader that is cut off from the DCS can also be from before its server's start.</summary>
+    [Theory]
+    [InlineData(PostgresState.Running)]
+    [InlineData(PostgresState.Stopped)]
+    public void RemainsValid_WhenLeaderKeyIsDeletedButMemberKeyIsUnchanged(PostgresState published)
+    {
+        ClusterState Publish(ClusterState cluster) =>
+            cluster with
+            {
+                Members = [.. cluster.Members.Select(member => member with { State = published })],
+            };
+        var withLeader = Given.Replica().WithFailsafeMode("a", "b").WithFailsafePromise(Ttl).WithCluster(Publish);
+        var observed = StateAfter.Readings(withLeader);
+
+        var deleted = withLeader
+            .WithState(_ => observed)
+            .WithVanishedLock(LockEndCause.Released, isLeaseAlive: true)
+            .WithCluster(Publish);
+
+        Assert.NotNull(StateAfter.Readings(deleted).Failsafe.Promise);
+    }
+
     [Fact]
     public void UnlistedMemberIsIneligible()
     {

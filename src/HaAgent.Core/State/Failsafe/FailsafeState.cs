@@ -111,9 +111,7 @@ public sealed record FailsafeState
     /// <summary>Updates the state from a DCS snapshot.</summary>
     /// <param name="isFailsafeOn">Whether this node's settings allow a leader to use failsafe mode.</param>
     /// <param name="asOf">When the snapshot was last known to be current.</param>
-    /// <param name="wasLockReleased">
-    /// Whether the last leader released the lock itself, and so no longer accepts writes.
-    /// </param>
+    /// <param name="wasLockReleased">Whether the last leader's key was deleted while its lease still exists.</param>
     internal FailsafeState WithSnapshot(
         ClusterState cluster,
         NodeName self,
@@ -125,6 +123,7 @@ public sealed record FailsafeState
         var list = cluster.Failsafe ?? LastList;
         if (cluster.Leader is { FirstVersion: var firstVersion })
         {
+            var showsPrimary = cluster.LeaderMember is { HasPrimaryRole: true, IsRunning: true };
             return this with
             {
                 LeaderKeyFirstVersion = firstVersion,
@@ -132,13 +131,7 @@ public sealed record FailsafeState
                 SlotPositions = SlotPositions.Clear(),
                 LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyFirstVersion == firstVersion),
                 IsUnlisted = false,
-                Promise =
-                    Promise is { HasSeenLeaderKey: false } promise && asOf > promise.GivenAt
-                        ? promise with
-                        {
-                            HasSeenLeaderKey = true,
-                        }
-                        : Promise,
+                Promise = showsPrimary && asOf > Promise?.GivenAt ? Promise with { HasSeenPrimary = true } : Promise,
             };
         }
 
@@ -150,8 +143,18 @@ public sealed record FailsafeState
             LastList = list,
             IsUnlisted = !wasLockReleased && (isFailsafeOn || LeaderMayUseFailsafe) && mayBeLeftOut,
 
-            // A leader that releases the lock has stopped accepting writes and no longer relies on any promise.
-            Promise = wasLockReleased && Promise is { HasSeenLeaderKey: true } ? null : Promise,
+            Promise =
+                wasLockReleased && Promise is { HasSeenPrimary: true } && HasPrimaryStopped(cluster) ? null : Promise,
         };
     }
+
+    /// <summary>Returns whether the last leader has published that its server is no longer a running primary.</summary>
+    /// <remarks>
+    /// An operator's deletion of the leader key looks like a release, but a leader without DCS access still relies on
+    /// the promises. Such a leader cannot update its member key.
+    /// </remarks>
+    private static bool HasPrimaryStopped(ClusterState cluster) =>
+        cluster.VanishedLock is { } vanished
+        && cluster.FindMember(vanished.Key.Name) is { IsUnreadable: false } member
+        && member is not { HasPrimaryRole: true, State: PostgresState.Running or PostgresState.Restarting };
 }
