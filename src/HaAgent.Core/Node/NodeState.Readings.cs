@@ -73,10 +73,11 @@ public sealed partial record NodeState
         var wasRestarted =
             view.Postgres.Process is ServerProcess.Running running && running.Since > health.SteppingDownSince;
         var isIdle = view.Job is null && !Server.IsBeingFenced;
+        var lastLeader = Dcs.LastWithLeader?.LeaderName ?? view.LeaderName();
         return this with
         {
             WriteHealth = isIdle && (wasRestarted || !view.HasLease()) ? health.WithoutStepDown() : health,
-            LastVoluntaryFailover = VoluntaryFailover.Update(LastVoluntaryFailover, view.Cluster, view.At),
+            LastVoluntaryFailover = VoluntaryFailover.Update(LastVoluntaryFailover, view.Cluster, lastLeader, view.At),
         };
     }
 

@@ -13,19 +13,25 @@ namespace HaAgent.Model.Cluster;
 /// When this agent first saw that version. The interval counts from here, so no wall clocks are compared. A restarted
 /// agent counts from its start, which can only lengthen the interval.
 /// </param>
-public sealed record VoluntaryFailover(DcsVersion Version, Instant SeenAt)
+/// <param name="Leader">The last known leader at that time, which has normally written the key.</param>
+public sealed record VoluntaryFailover(DcsVersion Version, Instant SeenAt, NodeName Leader)
 {
     /// <summary>Returns the value of the key, for example <c>{"leader":"a"}</c>.</summary>
     internal static string Write(NodeName leader) => JsonText.Compact(new JsonObject { ["leader"] = leader.Value });
 
     /// <param name="cluster">The current snapshot, or null while the DCS is unavailable.</param>
-    internal static VoluntaryFailover? Update(VoluntaryFailover? last, ClusterState? cluster, Instant at)
+    internal static VoluntaryFailover? Update(
+        VoluntaryFailover? last,
+        ClusterState? cluster,
+        NodeName lastLeader,
+        Instant at
+    )
     {
         if (cluster is not { VoluntaryFailoverVersion: var version } || version == last?.Version)
         {
             return last;
         }
 
-        return version == DcsVersion.Absent ? null : new VoluntaryFailover(version, at);
+        return version == DcsVersion.Absent ? null : new VoluntaryFailover(version, at, lastLeader);
     }
 }

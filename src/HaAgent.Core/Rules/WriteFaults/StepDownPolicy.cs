@@ -105,8 +105,8 @@ internal static class StepDownPolicy
 
     /// <summary>Returns whether a member that this node cannot poll has published that it could take over.</summary>
     /// <remarks>
-    /// The member may have just failed. So its key counts only if a restart would not help, and once in the minimum
-    /// interval.
+    /// The member may have just failed. So its key counts only if a restart would not help, and each leader relies
+    /// on such a key only once in the minimum interval.
     /// </remarks>
     private static bool IsHealthyByMemberKey(NodeView view, NodeName name)
     {
@@ -116,7 +116,8 @@ internal static class StepDownPolicy
             {
                 Failure: not PeerFailure.NoPosition
             };
-        if (!hasDiskFault || !isUnreachable || IsTooSoon(view))
+        var hasJustSteppedDown = IsTooSoon(view) && view.State.LastVoluntaryFailover?.Leader == view.Self;
+        if (!hasDiskFault || !isUnreachable || hasJustSteppedDown)
         {
             return false;
         }

@@ -189,7 +189,12 @@ internal static class WriteFaultExamples
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultWithoutCandidate,
-            "No replica can be polled within the minimum interval",
+            "No replica can be polled, and this node has already stepped down within the minimum interval",
+            AfterFailover(Overdue().WithUnreachablePeer("b").WithUnreachablePeer("c"), seconds: 1, leader: "a")
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "No replica can be polled, and another leader has stepped down within the minimum interval",
             AfterFailover(Overdue().WithUnreachablePeer("b").WithUnreachablePeer("c"), seconds: 1)
         ),
         Expect<Decision.Fence>(
@@ -363,11 +368,16 @@ internal static class WriteFaultExamples
 
     private static Given Candidate() => Given.Replica().WithLeaderLost().WithUnreachablePeer("a");
 
-    private static Given AfterFailover(Given given, int seconds) =>
+    private static Given AfterFailover(Given given, int seconds, string leader = "c") =>
         given
             .WithAllPeersPolled()
             .WithState(s =>
-                s.With(new() { LastVoluntaryFailover = new(new(5), Given.Now - TimeSpan.FromSeconds(seconds)) })
+                s.With(
+                    new()
+                    {
+                        LastVoluntaryFailover = new(new(5), Given.Now - TimeSpan.FromSeconds(seconds), new(leader)),
+                    }
+                )
             );
 
     private static Given WithStoppedPeer(Given given, string name) =>
