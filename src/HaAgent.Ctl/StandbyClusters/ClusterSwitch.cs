@@ -140,7 +140,7 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
             }
         }
 
-        if (target.Standby?.Address != "" && await target.CheckPromotionAsync() is { Status: not 200 } refusal)
+        if (await target.CheckPromotionAsync() is { Status: not 200 } refusal)
         {
             return refusal.Describe();
         }

@@ -28,7 +28,11 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             source.Standby is not null
                 && target.Standby is not null
                 && (source.SwitchId is null || source.SwitchId != target.SwitchId),
-            "Both are standby clusters, and no switchover between them is unfinished. See promote-cluster."
+            "Both are standby clusters, and there is no switchover to resume. See promote-cluster."
+        );
+        FailIf(
+            source is { Standby: not null, SwitchId: null } && target.Standby is null,
+            $"{source.Name} is already a standby cluster, and {target.Name} a primary cluster."
         );
         if (HasPassed && source.Standby is null)
         {

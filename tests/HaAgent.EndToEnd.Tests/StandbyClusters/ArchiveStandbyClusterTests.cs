@@ -69,6 +69,25 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
             ["on_start primary", "on_stop primary", "on_role_change standby_leader", "on_stop standby_leader"],
             ReadCalls(east)
         );
+
+        east.Start();
+        await Eventually.HoldsAsync("east leads again", LongTimeout, async () =>
+            (await Cluster.Ctl.RunAsync(["switchover-cluster", "west", "--to", "east", "--dry-run"])).ExitCode == 0
+        );
+        await west.QueryAsync("INSERT INTO t VALUES (3)");
+        var result = await Cluster.Ctl.RunAsync([
+            "switchover-cluster",
+            "west",
+            "--to",
+            "east",
+            "--restore-command",
+            restoreCommand,
+            "--force",
+        ]);
+
+        Assert.True(result.ExitCode == 0, result.Out + result.Err);
+        await east.QueryAsync("INSERT INTO t VALUES (4)");
+        Assert.Equal("4", await east.QueryAsync("SELECT count(*) FROM t"));
     }
 
     private static async Task SetStandbyClusterAsync(TestNode node, JsonObject? section)

@@ -197,6 +197,8 @@ public class TwoDataCenterTests : ClusterTestBase
             WriteInterval
         );
 
+        var reversed = await west.Ctl.RunAsync(["switchover-cluster", "--to", "east", "--force"]);
+        Assert.Contains("west is already a standby cluster", reversed.Out, StringComparison.Ordinal);
         await RunCtlAsync(east, "switchover-cluster", "--to", "west", "--dry-run");
         Assert.Empty(await west.GetWritableNodesAsync());
         await SwitchAsync(east, west);
