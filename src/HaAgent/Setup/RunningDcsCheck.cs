@@ -69,7 +69,7 @@ internal static class RunningDcsCheck
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $"ttl = '{ttl.TotalSeconds}': the shortest possible session TTL in {backend.Name} is {terms.MinLeaseTtl.TotalSeconds} s, so the leader lock of a lost host expires only after {expiry.TotalSeconds} s. See \"Timing\" in docs/configure/consul.md."
+                $"ttl = '{ttl.TotalSeconds}': the shortest possible session TTL in {backend.Name} is {terms.MinLeaseTtl.TotalSeconds} s, so the leader lock of a lost host expires only after {expiry.TotalSeconds} s. See \"Timing\" in docs/configure/{backend.Name.ToLowerInvariant()}.md."
             );
         }
     }

@@ -46,9 +46,12 @@ public sealed class ConsulSectionTests : IDisposable
     }
 
     [Fact]
-    public void PrintedConfigurationMasksToken()
+    public void PrintedConfigurationMasksDcsCredentials()
     {
-        var configuration = Load("consul: {host: a}", ("PATRONI_CONSUL_TOKEN", Secret));
+        var configuration = Load(
+            "consul: {host: a}\nzookeeper: {auth_data: {digest: 'a:" + Secret + "'}}",
+            ("PATRONI_CONSUL_TOKEN", Secret)
+        );
 
         Assert.DoesNotContain(Secret, ConfigurationValidator.ToYaml(configuration), StringComparison.Ordinal);
         Assert.Equal(Secret, configuration.GetText("consul.token"));

@@ -147,6 +147,15 @@ public sealed class InvalidConfigurationTests : IDisposable
         AssertRefusedAsync($"{{etcd3: null, consul: {section}}}", setting);
 
     [Theory]
+    [InlineData("{hosts: [127.0.0.1/a, 127.0.0.2/b]}", "zookeeper.hosts")]
+    [InlineData("{hosts: [127.0.0.1], cacert: /ca.crt}", "zookeeper.cacert")]
+    [InlineData("{hosts: [127.0.0.1], auth_data: {digest: hunter2}}", "zookeeper.auth_data")]
+    [InlineData("{hosts: [127.0.0.1], set_acls: {CN=a: [EVERYTHING]}}", "zookeeper.set_acls")]
+    [InlineData("{hosts: [127.0.0.1], set_acls: {CN=a: [READ]}}", "zookeeper.set_acls")]
+    public Task RefusesInvalidZooKeeperSection(string section, string setting) =>
+        AssertRefusedAsync($"{{etcd3: null, zookeeper: {section}}}", setting);
+
+    [Theory]
     [InlineData("PATRONI_RESTAPI_ALLOWLIST", "[10.0.0.1, 10.0.0.2")]
     [InlineData("PATRONI_RESTAPI_ALLOWLIST_INCLUDE_MEMBERS", "ture")]
     [InlineData("PATRONI_RESTAPI_PASWORD", Secret)]

@@ -88,6 +88,9 @@ internal sealed record ZooKeeperOptions(
 /// <summary>Declares the section <c>zookeeper</c>.</summary>
 internal static class ZooKeeperSchema
 {
+    /// <summary>All except <c>ADMIN</c>. With fewer, the members would create nodes that they cannot use.</summary>
+    private const int MemberPermissions = 0b01111;
+
     private static readonly SettingType<int[]> Permissions = ListOf(
         Choice(("read", 1), ("write", 2), ("create", 4), ("delete", 8), ("admin", 16), ("all", 31))
     );
@@ -139,7 +142,14 @@ internal static class ZooKeeperSchema
                     map => map.All(entry => Permissions.Parse(entry.Value ?? "") is int[] { Length: > 0 }),
                     "must give each principal a list of CREATE, READ, WRITE, DELETE, ADMIN or ALL"
                 )
-                .Select(map => map.Select(entry => ToAcl(entry.Key, (int[])Permissions.Parse(entry.Value!))).ToArray()),
+                .Select(map => map.Select(entry => ToAcl(entry.Key, (int[])Permissions.Parse(entry.Value!))).ToArray())
+                .Where(
+                    acls =>
+                        acls is []
+                        || (acls.Aggregate(0, (bits, acl) => bits | acl.Permissions) & MemberPermissions)
+                            == MemberPermissions,
+                    "must grant the members CREATE, READ, WRITE and DELETE"
+                ),
             Hidden
         )
         .Protects();

@@ -99,15 +99,18 @@ internal static class ConfigurationValidator
     }
 
     /// <summary>
-    /// Returns the merged files and environment variables as YAML, for the <c>-p</c> option. The Consul token is
-    /// masked.
+    /// Returns the merged files and environment variables as YAML, for the <c>-p</c> option. The Consul token and the
+    /// ZooKeeper credentials are masked.
     /// </summary>
     public static string ToYaml(LocalConfiguration configuration)
     {
         var root = configuration.UnresolvedRoot.DeepClone().AsObject();
-        if (root[DcsSections.Consul] is JsonObject consul && PythonTruth.IsTruthy(consul["token"]))
+        foreach (var (name, key) in new[] { (DcsSections.Consul, "token"), (DcsSections.ZooKeeper, "auth_data") })
         {
-            consul["token"] = SecretMask.Text;
+            if (root[name] is JsonObject section && PythonTruth.IsTruthy(section[key]))
+            {
+                section[key] = SecretMask.Text;
+            }
         }
 
         return Yaml11Writer.WriteBlock(root);
