@@ -25,6 +25,8 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, Action notify)
 
     public bool IsOpen => _error is null;
 
+    public int LastRequestId => _lastId;
+
     public SessionGrant Session { get; private set; } = new(TimeSpan.Zero, LeaseId.None, new byte[16]);
 
     /// <summary>Creates or resumes a session. Returns false if that session has expired.</summary>

@@ -59,20 +59,28 @@ internal sealed class ZooKeeperSession
     {
         var connecting =
             _connection.Now < call.Deadline ? GetChannelAsync() : throw new ZooKeeperException(ZooKeeperCode.Timeout);
-        await connecting.WaitAsync(GetTimeLeft(call.Deadline), _connection.Clock, call.Cancellation).IgnoreErrors();
+        await connecting
+            .WaitAsync(call.Deadline.DelayFrom(_connection.Now), _connection.Clock, call.Cancellation)
+            .IgnoreErrors();
         call.Cancellation.ThrowIfCancellationRequested();
         var sentAt = _connection.Now;
         var channel =
             connecting.IsCompleted && sentAt < call.Deadline
                 ? await connecting
                 : throw new ZooKeeperException(ZooKeeperCode.Timeout);
-        var timeLeft = GetTimeLeft(Instant.Min(call.Deadline, sentAt + _connection.RequestTimeout));
+        var timeLeft = Instant.Min(call.Deadline, sentAt + _connection.RequestTimeout).DelayFrom(sentAt);
         using var timeout = new TimeoutScope(timeLeft, _connection.Clock, call.Cancellation);
         using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
         try
         {
+            var lastRequestId = channel.LastRequestId;
             var result = await requests(channel);
-            _connection.RoundTrips.Add(_connection.Now - sentAt);
+            if (channel.LastRequestId != lastRequestId)
+            {
+                _usedAt = sentAt;
+                _connection.RoundTrips.Add(_connection.Now - sentAt);
+            }
+
             return result;
         }
         catch (ZooKeeperException e)
@@ -97,9 +105,6 @@ internal sealed class ZooKeeperSession
         }
     }
 
-    private TimeSpan GetTimeLeft(Instant deadline) =>
-        TimeSpan.FromTicks(Math.Max(0, (deadline - _connection.Now).Ticks));
-
     private Task<ZooKeeperChannel> GetChannelAsync()
     {
         lock (_lock)
@@ -117,7 +122,6 @@ internal sealed class ZooKeeperSession
 
             var isUsable =
                 _channel is { IsOpen: true } && _connection.Now - _usedAt < _grant?.Timeout * MaxIdleFraction;
-            _usedAt = _connection.Now;
             return _connecting = isUsable ? _connecting! : ConnectAsync(_connection.Server);
         }
     }
@@ -125,6 +129,7 @@ internal sealed class ZooKeeperSession
     private async Task<ZooKeeperChannel> ConnectAsync(Uri server)
     {
         Disconnect();
+        _usedAt = _connection.Now;
         using var timeout = new CancellationTokenSource(_connection.RequestTimeout, _connection.Clock);
         try
         {
