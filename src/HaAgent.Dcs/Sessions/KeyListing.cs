@@ -6,7 +6,11 @@ namespace HaAgent.Dcs.Sessions;
 
 /// <summary>A key together with a number that only its backend interprets.</summary>
 /// <param name="Tag">Consul's flags, or the version that ZooKeeper compares.</param>
-internal sealed record ListedKey(StoredKey Key, ulong Tag);
+internal sealed record ListedKey(StoredKey Key, ulong Tag)
+{
+    /// <summary>Whether the key may not be read, so that its value and its revisions are unknown.</summary>
+    public bool IsPlaceholder { get; init; }
+}
 
 /// <summary>All keys of the cluster at one position of the DCS's log.</summary>
 /// <param name="Index">The position. The listing contains every write up to it.</param>
@@ -35,5 +39,11 @@ internal sealed record KeyListing(long Index, ImmutableDictionary<string, Listed
     public bool IsRolledBackIn(KeyListing later) =>
         later.Entries.IsEmpty
             ? later.Index < Index && !Entries.IsEmpty
-            : later.Entries.Values.Any(entry => entry.Key.ModRevision <= Index && entry.Key != Find(entry.Key.Name));
+            : later.Entries.Values.Any(entry => entry.Key.ModRevision <= Index && Contradicts(entry));
+
+    private bool Contradicts(ListedKey entry)
+    {
+        var known = Entries.GetValueOrDefault(entry.Key.Name);
+        return !entry.IsPlaceholder && known is not { IsPlaceholder: true } && entry.Key != known?.Key;
+    }
 }

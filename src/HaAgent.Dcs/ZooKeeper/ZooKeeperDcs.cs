@@ -125,9 +125,12 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
             }
 
             WritingMemberKey?.Invoke(channel.Session.Id);
-            var transaction = isAttached
-                ? _nodes.Begin(listing).Set(name, json)
-                : _nodes.Begin(listing).Attach(name, json);
+
+            // Patroni 3.0 watches only the list of members, so it notices a change only if the node is recreated.
+            var transaction =
+                isAttached && !_nodes.HasPatroniMember
+                    ? _nodes.Begin(listing).Set(name, json)
+                    : _nodes.Begin(listing).Attach(name, json);
             return await _nodes.CommitAsync(channel, transaction.Request) ? WriteOutcome.Written : null;
         }
     }
@@ -222,7 +225,12 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
         }
         catch (ZooKeeperException e)
         {
-            _outages.RecordFailure(_connection.Now, e.Message);
+            // Each server can fail differently, so the error of the last one is not the cause of the outage.
+            var (cause, details) =
+                e.IsPermanent || _connection.Options.Servers.Length == 1
+                    ? (e.Message, "")
+                    : ("it has no quorum, or its servers cannot be reached", $" (last error: {e.Message})");
+            _outages.RecordFailure(_connection.Now, cause, details);
             _connection.Freshness.RaiseIfChanged();
         }
     }

@@ -40,6 +40,23 @@ public sealed class ZooKeeperContractTests(SharedZooKeeper servers)
         });
 
     [Fact]
+    public Task ReportsNoRollback_WhenMemberNodeBecomesReadableAgain() =>
+        TestAsync(async () =>
+        {
+            var (a, b, path) = (StartAgent("a"), StartAgent("b"), $"/service/{Scope}/members/a");
+            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            await servers.Value.SetReadableAsync(path, isReadable: false);
+            var before = await ReadFreshAsync(b);
+
+            await servers.Value.SetReadableAsync(path, isReadable: true);
+            var after = await ReadFreshAsync(b);
+
+            Assert.True(Assert.Single(before.Members).IsUnreadable);
+            Assert.False(Assert.Single(after.Members).IsUnreadable);
+            Assert.Equal(before.Epoch, after.Epoch);
+        });
+
+    [Fact]
     public Task UsesTlsAndTheGrantedTimeout() =>
         TestAsync(async () =>
         {

@@ -55,8 +55,11 @@ public sealed class ZooKeeperServers : DcsServers
     public override JsonObject BuildAgentSection(string nodeName) =>
         new() { ["zookeeper"] = new JsonObject { ["hosts"] = string.Join(',', Endpoints) } };
 
-    public override Task SaveSnapshotAsync(string file) =>
-        TarFile.CreateFromDirectoryAsync(Members[0].Data, file, includeBaseDirectory: false);
+    public override Task SaveSnapshotAsync(string file)
+    {
+        File.Delete(file);
+        return TarFile.CreateFromDirectoryAsync(Members[0].Data, file, includeBaseDirectory: false);
+    }
 
     public override async Task RestoreSnapshotAsync(string file)
     {
@@ -110,6 +113,10 @@ public sealed class ZooKeeperServers : DcsServers
             await client.WriteAsync(key, value);
             return value;
         });
+
+    /// <summary>Grants every client all permissions on a node, with or without <c>READ</c>.</summary>
+    public Task SetReadableAsync(string key, bool isReadable) =>
+        UseAsync(client => client.SetPermissionsAsync(key, isReadable ? 0b11111 : 0b11110));
 
     public override async Task<long> GetRevisionAsync() =>
         (await ReadAllAsync("/")).Values.Max(value => value.ModRevision);

@@ -12,6 +12,7 @@ internal sealed class ZooKeeperTestClient(DcsServer server) : IAsyncDisposable
     private const int Create = 1;
     private const int GetData = 4;
     private const int SetData = 5;
+    private const int SetAcl = 7;
     private const int GetChildren = 8;
     private const int CloseSession = -11;
 
@@ -68,6 +69,9 @@ internal sealed class ZooKeeperTestClient(DcsServer server) : IAsyncDisposable
             await SendAsync(Create, path, value, 1, 31, "world", "anyone", 0);
         }
     }
+
+    public Task<byte[]?> SetPermissionsAsync(string path, int permissions) =>
+        SendAsync(SetAcl, path, 1, permissions, "world", "anyone", -1);
 
     public async ValueTask DisposeAsync()
     {

@@ -26,6 +26,8 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
 
     public ZooKeeperSession Session => session;
 
+    public bool HasPatroniMember => Cache.Keys.State.Members.Any(member => !member.RunsHaAgent);
+
     public NodeTransaction Begin(KeyListing listing) => new(connection.Options, listing);
 
     /// <summary>Reads all keys linearizably, and retries until the deadline.</summary>
@@ -196,12 +198,12 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
 
     /// <summary>Stands for a node that may not be read. It must not change from one read to the next.</summary>
     private ListedKey GetPlaceholder(string path, long zxid) =>
-        Cache.Current.Entries.GetValueOrDefault(path[_prefix.Length..]) is { Key.Value: "" } known
+        Cache.Current.Entries.GetValueOrDefault(path[_prefix.Length..]) is { IsPlaceholder: true } known
             ? known with
             {
                 Key = known.Key with { Name = path },
             }
-            : new(new(path, "", zxid, zxid, LeaseId.None), Tag: 0);
+            : new(new(path, "", zxid, zxid, LeaseId.None), Tag: 0) { IsPlaceholder = true };
 
     /// <remarks>The cached value comes first, because an operator may have deleted the renewal record.</remarks>
     private long? FindFirstRevision(StoredKey leader, StoredKey? renewal) =>

@@ -59,7 +59,7 @@ internal sealed class ZooKeeperLeaderLock(
             // Patroni ignores the renewal record, so the session itself must last. Only resuming it is certain to
             // restart its timer on ZooKeeper's leader.
             var sentAt = connection.Now;
-            if (nodes.Cache.Keys.State.Members.Any(member => !member.RunsHaAgent))
+            if (nodes.HasPatroniMember)
             {
                 session.Disconnect();
             }
