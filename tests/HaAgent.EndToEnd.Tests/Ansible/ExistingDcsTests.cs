@@ -18,10 +18,11 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         File.Copy(InstalledPrograms.Consul, _site.Controller.GetPath("/usr/bin/consul"));
         await _site.Controller.RunAsync("systemd-run consul agent -dev -client 0.0.0.0 -hcl disable_update_check=true");
         await _site.Controller.WaitUntilAsync("consul kv put service/demo/initialize 4711");
-        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 9MB}");
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 9MB}", "haagent_site: east");
         await _site.AssertRefusedAsync("deploy", "the cluster demo is '4711'");
         await _site.Controller.RunAsync("consul kv delete service/demo/initialize");
         await _site.RunAsync("deploy");
+        await _site["node1"].RunAsync("haagentctl list --site east | grep node2");
 
         await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {shared_preload_libraries: missing}");
         Assert.Contains("The rollout has failed", await _site.RunFailingAsync("deploy"), StringComparison.Ordinal);

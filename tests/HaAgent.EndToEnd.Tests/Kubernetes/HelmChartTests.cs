@@ -13,14 +13,16 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             fails deploy --set replica=3
             """
         );
-        await release.StartAsync("dynamicConfig: {synchronous_mode_strict: true}");
+        await release.StartAsync(
+            "siteLabel: statefulset.kubernetes.io/pod-name\ndynamicConfig: {synchronous_mode_strict: true}"
+        );
 
         await release.RunAsync(
             """
             [[ $(sql 'SELECT pg_is_in_recovery()' db-replica) == t ]]
             [[ $(get --write-out '%{http_code}' --request POST "$(ip_of db-0):8008/restart") == 401 ]]
             fails deploy --set replicas=1
-            ctl why
+            ctl why | grep 'If site db-1 is lost'
             kubectl exec db-0 -- curl -fs --output /dev/null 127.0.0.1:8080
             """
         );

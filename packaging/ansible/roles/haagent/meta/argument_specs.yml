@@ -105,6 +105,7 @@ argument_specs:
         options:
           etcd3: {description: The settings for etcd., type: dict}
           consul: {description: The settings for Consul., type: dict}
+          zookeeper: {description: The settings for ZooKeeper., type: dict}
           namespace: {description: The prefix of the keys., default: /service/}
       haagent_etcd_hosts:
         description: The hosts that run etcd. The default is those that already do, filled up to three.
