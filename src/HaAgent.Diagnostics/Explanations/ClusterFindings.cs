@@ -303,7 +303,7 @@ public static class ClusterFindings
         if (survey.Settings.HasClusterSwitch)
         {
             yield return FindingCatalog.OperationFailed.Warning(
-                "a switchover between two clusters has not finished, so neither may accept writes",
+                "a switchover between two clusters has not finished, so both can be read-only",
                 evidence: null,
                 "If switchover-cluster was interrupted, repeat it. If it was abandoned, remove haagent.cluster_switch.",
                 commands.List()

@@ -35,7 +35,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             : FindingCatalog.SiteLoss.Warning(
                 cause,
                 evidence: null,
-                "Outside each site, keep a majority of the DCS, a candidate and, in strict mode, a standby for it.",
+                "The other sites need a majority of the DCS servers and a candidate. In strict mode, the candidate also needs a synchronous standby.",
                 survey.GetCommands(NodeName.None).Why()
             );
 

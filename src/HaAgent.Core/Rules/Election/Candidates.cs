@@ -231,7 +231,7 @@ internal static class Candidates
         return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
     }
 
-    /// <summary>Returns whether the member is in the site, which null leaves open.</summary>
+    /// <summary>Returns whether the member is in the site. A null site matches every member.</summary>
     public static bool IsInSite(NodeView view, NodeName name, string? site) =>
         site is null || view.Cluster?.FindMember(name)?.Site == site;
 
