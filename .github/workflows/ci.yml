@@ -90,6 +90,7 @@ jobs:
           - test-ansible
           - test-kubernetes --only ApiServer # The other tests need cgroup v1, which these runners lack.
           - e2e --dcs consul
+          - e2e --dcs zookeeper
           - soak incidents
     steps:
       - uses: actions/checkout@v6

@@ -9,7 +9,8 @@ public class DcsOutageTests : ClusterTestBase
     [Fact]
     public async Task DoesNotInterruptWrites_WhenOutageIsShorterThanTtl()
     {
-        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 }.WithWholeTtlGuaranteed());
+        // The outage includes the start of three servers, which takes ZooKeeper more than 10 s on a busy machine.
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = 45 }.WithWholeTtlGuaranteed());
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var postmaster = leader.FindPostmasterPid();

@@ -102,7 +102,10 @@ public class DoctorFaultTests : DoctorTestBase
         A.Start();
         await Cluster.WaitForLeaderAsync(A, LongTimeout);
 
-        var section = new JsonObject { ["url"] = $"http://{proxy.Endpoint}" };
+        var section =
+            Cluster.Dcs.Kind == TestDcsKind.ZooKeeper
+                ? new JsonObject { ["hosts"] = proxy.Endpoint }
+                : new JsonObject { ["url"] = $"http://{proxy.Endpoint}" };
         C.WriteConfiguration(
             C.Configuration with
             {

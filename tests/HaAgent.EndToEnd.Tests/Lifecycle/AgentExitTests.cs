@@ -58,7 +58,7 @@ public class AgentExitTests : ClusterTestBase
         // The leader key was never deleted. The key is now attached to the new agent's lease, so it survives the expiry
         // of the old lease.
         var adopted = await Cluster.ReadLeaderKeyAsync();
-        Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, adopted.CreateRevision));
+        Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, await Cluster.ReadTenureStartAsync()));
         Assert.NotEqual(key.Lease, adopted.Lease);
         await Eventually.HoldsAsync("the killed agent's lease has expired", LongTimeout, async () =>
             await Cluster.Dcs.GetRemainingTtlAsync(key) < TimeSpan.Zero

@@ -19,7 +19,7 @@ public class InPlaceRestartTests : ClusterTestBase
                 UseWitness = false,
             }
         );
-        var before = (leader.FindPostmasterPid(), (await Cluster.ReadLeaderKeyAsync()).CreateRevision);
+        var before = (leader.FindPostmasterPid(), await Cluster.ReadTenureStartAsync());
         await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(20));
         await writer.WaitForCommitAsync(ShortTimeout);
 
@@ -35,7 +35,10 @@ public class InPlaceRestartTests : ClusterTestBase
         Assert.Contains(endpoint, file, StringComparison.Ordinal);
         await using var other = await TestCluster.PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, other.Dcs.Endpoints[0]));
-        var setting = Cluster.Dcs.Kind == TestDcsKind.Consul ? "consul.host" : "etcd3.hosts";
+        var setting =
+            Cluster.Dcs.Kind == TestDcsKind.Consul
+                ? "consul.host"
+                : $"{leader.Configuration.DcsSection.Single().Key}.hosts";
         await SignalAndWaitForLogAsync(leader, $"{setting} has changed in the configuration");
 
         var alias = $"localhost:{endpoint.Split(':')[1]}";
@@ -54,7 +57,7 @@ public class InPlaceRestartTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.True(leader.IsRunning);
         Assert.Equal("", writer.LastFailure);
-        Assert.Equal(before, (leader.FindPostmasterPid(), (await Cluster.ReadLeaderKeyAsync()).CreateRevision));
+        Assert.Equal(before, (leader.FindPostmasterPid(), await Cluster.ReadTenureStartAsync()));
     }
 
     private static int CountStarts(TestNode node) => CountLogLines(node, " starts: member ");

@@ -108,7 +108,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
             node.ReadLogTail().Contains("This agent joins if their lease expires", StringComparison.Ordinal)
         );
         Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
-        await Cluster.Dcs.RevokeLeaseAsync(key);
+        await Cluster.ExpireLeaseAsync(node);
         await Cluster.WaitForLeaderAsync(node, LongTimeout);
     }
 

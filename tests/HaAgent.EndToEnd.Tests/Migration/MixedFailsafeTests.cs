@@ -20,6 +20,11 @@ public abstract class MixedFailsafeTests(PatroniRelease release) : MixedClusterT
         await using var writer = await StartWriterAsync();
 
         await AssertSurvivesOutageAsync(first, writer);
+
+        // Patroni 3.0 does not take over until one ttl after the last failsafe request.
+        await Eventually.HoldsAsync("Patroni has left failsafe mode", StepTimeout, async () =>
+            await second.Rest.GetStatusAsync() is { } status && status["failsafe_mode_is_active"] is null
+        );
         await SwitchOverAsync(Product.HaAgent, second);
         await AssertSurvivesOutageAsync(second, writer);
         await SwitchOverAsync(Product.Patroni, first);

@@ -14,6 +14,8 @@ namespace HaAgent.Testing.Cluster;
 /// </summary>
 public sealed class TestCluster : IAsyncDisposable
 {
+    private const string RenewalKey = "haagent/renewal";
+
     /// <summary>
     /// Allows only one cluster of managed agents to start for every two cores. Such agents spend their first seconds on
     /// JIT compilation. If many did so at once, the processes of other tests would time out.
@@ -359,17 +361,33 @@ public sealed class TestCluster : IAsyncDisposable
         });
     }
 
+    /// <summary>Returns the revision since which the leader has held the lock without interruption.</summary>
+    /// <remarks>ZooKeeper cannot move a node to another session, so the agent replaces it atomically.</remarks>
+    public async Task<long> ReadTenureStartAsync() =>
+        (long?)(await ReadRenewalAsync())?["since"] ?? (await ReadLeaderKeyAsync()).CreateRevision;
+
     /// <summary>
     /// Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire.
     /// </summary>
     public async Task KillHostAndRevokeLeaseAsync(TestNode node)
     {
         await node.KillHostAsync();
+        await ExpireLeaseAsync(node);
+    }
 
+    /// <summary>Ends the lease of a node whose server is down, as if its TTL had elapsed.</summary>
+    public async Task ExpireLeaseAsync(TestNode node)
+    {
         // Revoking the lease of the member key also deletes the leader key if the node holds the lock.
         var member = await ReadDcsKeyAsync($"members/{node.Name}")
             ?? throw new InvalidOperationException($"{node.Name} has no member key.");
         await Dcs.RevokeLeaseAsync(member);
+
+        // On Consul and ZooKeeper, the candidates would also wait for the end of the leader's last renewal.
+        if ((string?)(await ReadRenewalAsync())?["member"] == node.Name)
+        {
+            await Dcs.WriteAsync($"/service/{Scope}/{RenewalKey}", """{"seconds":0}""");
+        }
     }
 
     /// <summary>Waits until every running agent reports that it uses the given <c>ttl</c>.</summary>
@@ -495,4 +513,7 @@ public sealed class TestCluster : IAsyncDisposable
             _options.AgentProgram
         );
     }
+
+    private async Task<JsonNode?> ReadRenewalAsync() =>
+        await ReadDcsKeyAsync(RenewalKey) is { } renewal ? JsonNode.Parse(renewal.Value) : null;
 }
