@@ -163,7 +163,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             return false;
         }
 
-        if (IsStrict && !GetConnectedPeers(node).Any(IsHealthy))
+        if ((IsStrict && !GetConnectedPeers(node).Any(IsHealthy)) || NeedsWalFromFaultyDisks(node))
         {
             return false;
         }
@@ -178,6 +178,14 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             ? CanProveAllCommits(node, SyncKeyValue.Parse(sync.Value))
             : _primaryPosition.Lsn.AheadOf(position.Lsn).Value <= cluster.MaximumLag;
     }
+
+    /// <summary>An operator must decide, because the standby that would win the election cannot take writes.</summary>
+    private bool NeedsWalFromFaultyDisks(SimNode node) =>
+        cluster.LeaderNode is { Server: { Faults.IsDiskHung: true, Instance.IsInRecovery: false } }
+        && cluster.Nodes.Any(peer =>
+            peer.Server is { Faults.IsDiskNearlyFull: true, Instance.IsInRecovery: true }
+            && peer.Server.Directory.WalEnd.Lsn > node.Server.Directory.WalEnd.Lsn
+        );
 
     private bool CanProveAllCommits(SimNode node, SyncKeyValue sync)
     {
