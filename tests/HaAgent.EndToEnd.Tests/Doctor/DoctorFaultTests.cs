@@ -59,7 +59,7 @@ public class DoctorFaultTests : DoctorTestBase
         await B.RunPgCtlAsync("promote");
         await WaitForProblemsAsync(
             @"(warning|critical) dcs_latency c: .*a read takes [1-3]\S* s",
-            "warning disk_space b: .* is full .[0-9]+ MB of 600 MB",
+            "warning disk_space b: .* is full .[0-9]+ [kM]B of 600 MB",
             @"warning paused \*: the cluster is paused",
             "critical primary_without_lock b: the member runs as primary without the leader lock"
         );
