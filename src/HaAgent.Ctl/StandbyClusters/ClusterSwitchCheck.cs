@@ -116,10 +116,16 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} does not."));
         }
 
-        if (target.Standby?.Address != "")
+        // The switchover needs this request, and the login to the source, when writes have already stopped.
+        var reply = await target.CheckPromotionAsync();
+        if (reply.Status is not (200 or 412))
         {
-            // The proof needs this login later, when writes have already stopped.
-            var reply = await target.CheckPromotionAsync();
+            _checks.Add(
+                new(DryRunStatus.Failed, $"{target.Name} cannot check for missing commits: {reply.Describe()}.")
+            );
+        }
+        else if (target.Standby?.Address != "")
+        {
             FailIf(
                 !reply.Text.Contains("still accepts writes", StringComparison.Ordinal),
                 $"{target.Name} cannot query the primary of {source.Name}: {reply.Describe()}."

@@ -70,12 +70,13 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
             ReadCalls(east)
         );
 
+        east.WriteConfiguration(east.Configuration with { RestPassword = "only-in-east" });
         east.Start();
         await Eventually.HoldsAsync("east leads again", LongTimeout, async () =>
             (await Cluster.Ctl.RunAsync(["switchover-cluster", "west", "--to", "east", "--dry-run"])).ExitCode == 0
         );
-        await west.QueryAsync("INSERT INTO t VALUES (3)");
-        var result = await Cluster.Ctl.RunAsync([
+        string[] switchover =
+        [
             "switchover-cluster",
             "west",
             "--to",
@@ -83,7 +84,14 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
             "--restore-command",
             restoreCommand,
             "--force",
-        ]);
+        ];
+
+        // West's configuration file lacks east's REST password. The command must fail before it demotes west.
+        var refused = await new CtlProcessRunner(west.Configuration, west.ConfigurationFile).RunAsync(switchover);
+        Assert.Contains("east cannot check for missing commits", refused.Out, StringComparison.Ordinal);
+        await west.QueryAsync("INSERT INTO t VALUES (3)");
+
+        var result = await Cluster.Ctl.RunAsync(switchover);
 
         Assert.True(result.ExitCode == 0, result.Out + result.Err);
         await east.QueryAsync("INSERT INTO t VALUES (4)");
