@@ -4,13 +4,10 @@ using HaAgent.Configuration.Options;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
-using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
-using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
@@ -73,7 +70,11 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         var error = response switch
         {
             { Status: 200 } => null,
-            _ when IsRefusalByUnprotectedApi(response) => await WriteToDcsAsync(body),
+            _ when IsRefusalByUnprotectedApi(response) => await ConfigPatch.WriteAsync(
+                context,
+                await context.Dcs.ReadAsync(),
+                body
+            ),
             { Status: null, IsUnsent: false } => $"{response.Text.TrimEnd('.')}. Run show-config to check the result.",
             _ => response.Describe(),
         };
@@ -93,29 +94,6 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     private static bool IsRefusalByUnprotectedApi(MemberReply response) =>
         response.Status == 403
         && response.Text.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
-
-    /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>
-    /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> WriteToDcsAsync(JsonObject patch)
-    {
-        var cluster = await context.Dcs.ReadAsync();
-        if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
-        {
-            return "the config key is missing or unreadable";
-        }
-
-        var after = before.DeepClone().AsObject();
-        MergePatch.Apply(after, patch);
-        await ChangeValidator.ValidateAsync(context, cluster, before, after);
-        await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
-        return await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version) switch
-        {
-            WriteOutcome.Written => null,
-            WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
-            WriteOutcome.Denied => "the DCS is out of space, or the DCS user or ACL token may not write the config key",
-            _ => "the DCS did not confirm the change. Run show-config to check the result.",
-        };
-    }
 
     private async Task WaitForTargetRoleAsync(Member originalLeader)
     {

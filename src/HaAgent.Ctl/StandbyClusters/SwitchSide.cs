@@ -3,14 +3,11 @@ using HaAgent.Client.Requests;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
-using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Diagnostics.Events;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.StandbyClusters;
@@ -55,19 +52,9 @@ internal sealed record SwitchSide(CtlContext Context, ClusterSurvey Survey, Json
     /// <summary>Writes the configuration unless it has changed since this snapshot. The patch may be empty.</summary>
     public async Task PatchAsync(JsonObject patch)
     {
-        var after = Config.DeepClone().AsObject();
-        if (patch.Count > 0)
+        if (await ConfigPatch.WriteAsync(Context, Cluster, patch) is { } error)
         {
-            MergePatch.Apply(after, patch);
-            await ChangeValidator.ValidateAsync(Context, Cluster, Config, after);
-            await ChangeAnnouncement.SendAsync(Context, Cluster, RequestSubjects.ForConfig(after));
+            throw new CtlException($"Failed to change the configuration of {Name}: {error}");
         }
-
-        await Context.Dcs.WriteOrFailAsync(
-            DcsRecord.Config,
-            JsonText.Compact(after),
-            Cluster.ConfigVersion,
-            $"the change of the configuration of {Name}"
-        );
     }
 }

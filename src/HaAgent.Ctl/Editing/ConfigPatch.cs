@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+using HaAgent.Ctl.Events;
+using HaAgent.Ctl.Execution;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
+
+namespace HaAgent.Ctl.Editing;
+
+/// <summary>Writes a JSON merge patch directly to the DCS, with the checks of <c>edit-config</c>.</summary>
+internal static class ConfigPatch
+{
+    /// <summary>Writes the configuration unless it has changed since <paramref name="cluster"/> was read.</summary>
+    /// <param name="patch">May be empty, which changes only the key's version.</param>
+    /// <returns>An error message, or null on success.</returns>
+    public static async Task<string?> WriteAsync(CtlContext context, ClusterState cluster, JsonObject patch)
+    {
+        if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
+        {
+            return "the config key is missing or unreadable";
+        }
+
+        var after = before.DeepClone().AsObject();
+        if (patch.Count > 0)
+        {
+            MergePatch.Apply(after, patch);
+            await ChangeValidator.ValidateAsync(context, cluster, before, after);
+            await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
+        }
+
+        return await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version) switch
+        {
+            WriteOutcome.Written => null,
+            WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
+            WriteOutcome.Denied => "the DCS is out of space, or the DCS user or ACL token may not write the config key",
+            _ => "the DCS did not confirm the change. Run show-config to check the result.",
+        };
+    }
+}
