@@ -1,5 +1,6 @@
 using HaAgent.Dcs.ZooKeeper.Protocol;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.ZooKeeper.Client;
 
@@ -9,7 +10,7 @@ internal sealed record SessionGrant(TimeSpan Timeout, LeaseId Id, ReadOnlyMemory
 /// <summary>One connection to one server, which responds in the order of the requests. Thread-safe.</summary>
 /// <remarks>Requests throw <see cref="ZooKeeperException"/>. Only <see cref="Close"/> limits their duration.</remarks>
 /// <param name="notify">Called after a watch event, and when the connection has ended.</param>
-internal sealed class ZooKeeperChannel(Uri server, Stream stream, Action notify)
+internal sealed class ZooKeeperChannel(Uri server, Stream stream, TimeProvider clock, Action notify)
 {
     private const int MaxFrameLength = 16 << 20;
     private const int EventId = -1;
@@ -25,7 +26,7 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, Action notify)
 
     public bool IsOpen => _error is null;
 
-    public int LastRequestId => _lastId;
+    public Instant LastSentAt { get; private set; }
 
     public SessionGrant Session { get; private set; } = new(TimeSpan.Zero, LeaseId.None, new byte[16]);
 
@@ -97,6 +98,7 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, Action notify)
         {
             if (_error is null)
             {
+                LastSentAt = Instant.Now(clock);
                 _pending.Enqueue(response);
                 _writing = WriteAsync(_writing, new JuteWriter().Add(record.Written));
             }

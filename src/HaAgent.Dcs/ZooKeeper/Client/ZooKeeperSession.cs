@@ -24,7 +24,6 @@ internal sealed class ZooKeeperSession
     private volatile ZooKeeperChannel? _channel;
     private SessionGrant? _grant;
     private TimeSpan _requested;
-    private Instant _usedAt;
 
     public ZooKeeperSession(ZooKeeperConnection connection)
     {
@@ -73,11 +72,9 @@ internal sealed class ZooKeeperSession
         using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
         try
         {
-            var lastRequestId = channel.LastRequestId;
             var result = await requests(channel);
-            if (channel.LastRequestId != lastRequestId)
+            if (channel.LastSentAt >= sentAt)
             {
-                _usedAt = sentAt;
                 _connection.RoundTrips.Add(_connection.Now - sentAt);
             }
 
@@ -121,7 +118,8 @@ internal sealed class ZooKeeperSession
             }
 
             var isUsable =
-                _channel is { IsOpen: true } && _connection.Now - _usedAt < _grant?.Timeout * MaxIdleFraction;
+                _channel is { IsOpen: true } channel
+                && _connection.Now - channel.LastSentAt < _grant?.Timeout * MaxIdleFraction;
             return _connecting = isUsable ? _connecting! : ConnectAsync(_connection.Server);
         }
     }
@@ -129,13 +127,11 @@ internal sealed class ZooKeeperSession
     private async Task<ZooKeeperChannel> ConnectAsync(Uri server)
     {
         Disconnect();
-        _usedAt = _connection.Now;
         using var timeout = new CancellationTokenSource(_connection.RequestTimeout, _connection.Clock);
         try
         {
-            var channel = _channel = new(server, await _connection.OpenAsync(server, timeout.Token), () =>
-                Notified?.Invoke()
-            );
+            var stream = await _connection.OpenAsync(server, timeout.Token);
+            var channel = _channel = new(server, stream, _connection.Clock, () => Notified?.Invoke());
             using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
             if (!await channel.OpenAsync(_grant, _grant?.Timeout ?? _requested))
             {
