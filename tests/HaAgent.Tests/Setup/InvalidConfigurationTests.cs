@@ -50,6 +50,7 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("etcd3: {protocl: http, tls: {enabled: false}, verify: true}", "etcd3.verify")]
     [InlineData("etcd3: {url: 'https://127.0.0.1:1', use_ssl: true}", "etcd3.use_ssl")]
     [InlineData("etcd3: {protocol: http, cacert: /ca.crt}", "etcd3: the certificates are ignored")]
+    [InlineData("{etcd3: null, zookeeper: {hosts: [127.0.0.1], set_acls: {CN=a: [READ]}}}", "zookeeper.set_acls")]
     [InlineData("ctl: {keyfile: /a.key}", "ctl.keyfile: has no effect")]
     [InlineData("restapi: {auth_timeout: 5, user_agent: a, ssl: false}", "restapi.auth_timeout")]
     [InlineData("restapi: {auth: 'a:hunter2', password: hunter2}", "restapi.password")]
@@ -151,7 +152,6 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("{hosts: [127.0.0.1], cacert: /ca.crt}", "zookeeper.cacert")]
     [InlineData("{hosts: [127.0.0.1], auth_data: {digest: hunter2}}", "zookeeper.auth_data")]
     [InlineData("{hosts: [127.0.0.1], set_acls: {CN=a: [EVERYTHING]}}", "zookeeper.set_acls")]
-    [InlineData("{hosts: [127.0.0.1], set_acls: {CN=a: [READ]}}", "zookeeper.set_acls")]
     public Task RefusesInvalidZooKeeperSection(string section, string setting) =>
         AssertRefusedAsync($"{{etcd3: null, zookeeper: {section}}}", setting);
 

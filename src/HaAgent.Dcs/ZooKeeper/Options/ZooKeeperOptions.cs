@@ -88,7 +88,7 @@ internal sealed record ZooKeeperOptions(
 /// <summary>Declares the section <c>zookeeper</c>.</summary>
 internal static class ZooKeeperSchema
 {
-    /// <summary>All except <c>ADMIN</c>. With fewer, the members would create nodes that they cannot use.</summary>
+    /// <summary>All except <c>ADMIN</c>.</summary>
     private const int MemberPermissions = 0b01111;
 
     private static readonly SettingType<int[]> Permissions = ListOf(
@@ -96,7 +96,11 @@ internal static class ZooKeeperSchema
     );
 
     /// <summary>See <see href="docs/configure/zookeeper.md">ZooKeeper</see>.</summary>
-    public static readonly SettingSection Section = new(ZooKeeperOptions.SectionName) { Traits = DcsSchema.Traits };
+    public static readonly SettingSection Section = new(ZooKeeperOptions.SectionName)
+    {
+        Traits = DcsSchema.Traits,
+        FindWarnings = Warn,
+    };
 
     /// <summary>The servers. The default port is 2181. The last entry may end with a chroot path.</summary>
     public static readonly Setting<string[]?> Hosts = Section.Optional(
@@ -142,17 +146,20 @@ internal static class ZooKeeperSchema
                     map => map.All(entry => Permissions.Parse(entry.Value ?? "") is int[] { Length: > 0 }),
                     "must give each principal a list of CREATE, READ, WRITE, DELETE, ADMIN or ALL"
                 )
-                .Select(map => map.Select(entry => ToAcl(entry.Key, (int[])Permissions.Parse(entry.Value!))).ToArray())
-                .Where(
-                    acls =>
-                        acls is []
-                        || (acls.Aggregate(0, (bits, acl) => bits | acl.Permissions) & MemberPermissions)
-                            == MemberPermissions,
-                    "must grant the members CREATE, READ, WRITE and DELETE"
-                ),
+                .Select(map => map.Select(entry => ToAcl(entry.Key, (int[])Permissions.Parse(entry.Value!))).ToArray()),
             Hidden
         )
         .Protects();
+
+    private static IEnumerable<string> Warn(SettingValues section)
+    {
+        var acls = Acls.ReadOrDefault(section) ?? [];
+        var granted = acls.Aggregate(0, (bits, acl) => bits | acl.Permissions);
+        if (acls.Length > 0 && (granted & MemberPermissions) != MemberPermissions)
+        {
+            yield return "zookeeper.set_acls: members need CREATE, READ, WRITE and DELETE, or superuser rights.";
+        }
+    }
 
     private static bool IsHost(string text) =>
         !text.Contains("://", StringComparison.Ordinal) && DcsSchema.Address.Parse(text.Split('/')[0]) is string;
