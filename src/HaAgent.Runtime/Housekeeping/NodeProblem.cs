@@ -83,13 +83,17 @@ internal static class NodeProblem
     /// <remarks>It omits the evidence, because each change of the text is a write to the DCS.</remarks>
     public static string? Describe(NodeView view)
     {
+        // A write fault is listed even as a symptom, because only its text states whether there will be a failover.
         var causes =
-            from cause in GroupReported(view).SelectMany(problem => problem.Causes)
+            from problem in GroupReported(view)
+            from cause in problem.Symptoms.Where(IsWriteFault).Concat(problem.Causes)
             where cause.IsFault && !cause.Kind.Has(FindingTraits.InTable)
             where !IsDescribedByOtherMember(cause)
             let subject = cause.Member is null || cause.Member == view.Self.Value ? "" : $"member {cause.Member}: "
             select $"{subject}{cause.Cause} [{cause.Id}]. {cause.Advice} Command: {cause.Command}";
         return string.Join(Finding.Separator, causes.Take(MaxDescribedCauses)) is { Length: > 0 } text ? text : null;
+
+        static bool IsWriteFault(Finding finding) => finding.Kind == FindingCatalog.WriteFault;
 
         // That member knows the cause, while this one may see only a symptom.
         bool IsDescribedByOtherMember(Finding finding) =>

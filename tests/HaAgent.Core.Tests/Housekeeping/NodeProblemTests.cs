@@ -3,6 +3,7 @@ using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
@@ -41,6 +42,15 @@ public class NodeProblemTests
         );
         Assert.Null(NodeProblem.Describe(Given.Replica()));
         Assert.Null(NodeProblem.Describe(Given.EmptyDirectory()));
+    }
+
+    [Fact]
+    public void ListsWriteFault_WhenCheckHasFoundItsCause()
+    {
+        NodeView view = Given.Replica().WithWriteFault(WriteFault.DiskFull);
+        var cause = FindingCatalog.DiskFull.Critical("no space is left", null, "Free some.", "df").From(view.Self);
+
+        Assert.Matches(@"\[write_fault\].*\[disk_full\]", NodeProblem.Describe(view with { CheckFindings = [cause] }));
     }
 
     [Fact]

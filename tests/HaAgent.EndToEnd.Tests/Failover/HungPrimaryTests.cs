@@ -94,11 +94,9 @@ public class HungPrimaryTests : ClusterTestBase
         Cluster.GetVolume(replica).Fill();
         Cluster.GetVolume(leader).Fill();
         await WaitForFaultAsync(leader, "disk_full");
-        await Eventually.HoldsAsync("the leader has found no successor", LongTimeout, async () =>
-            $"{(await leader.Rest.GetStatusAsync())?["haagent"]?["reason"]}".StartsWith(
-                $"the disk of {leader.DataDirectory} is full; there is no failover, because no healthy member",
-                StringComparison.Ordinal
-            )
+        await WaitForListedProblemAsync(
+            leader,
+            $"the disk of {leader.DataDirectory} is full; there is no failover, because no healthy member"
         );
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/read-only"));
         Assert.Equal(postmaster, leader.FindPostmasterPid());
@@ -126,14 +124,7 @@ public class HungPrimaryTests : ClusterTestBase
         }
 
         await WaitForFaultAsync(replica, "disk_full");
-
-        // The periodic check of the disk space replaces the write fault in the list, because it is the cause.
-        await Eventually.HoldsAsync("haagentctl list reports the replica's disk", LongTimeout, async () =>
-        {
-            var list = (await Cluster.Ctl.RunAsync(["list"])).EnsureSuccess().Out;
-            return list.Contains($"the disk of {replica.DataDirectory}/pg_wal is full", StringComparison.Ordinal)
-                || list.Contains($"the file system of {replica.DataDirectory} is", StringComparison.Ordinal);
-        });
+        await WaitForListedProblemAsync(replica, $"the disk of {replica.DataDirectory}/pg_wal is full");
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
     }
 
