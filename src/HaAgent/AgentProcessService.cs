@@ -16,6 +16,9 @@ internal sealed class AgentProcessService(
     IServiceProvider services
 ) : BackgroundService
 {
+    /// <summary>When to release the memory that the startup has used. By then the server usually runs.</summary>
+    private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(15);
+
     private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Builds the host and runs the agent until it exits.</summary>
@@ -94,6 +97,8 @@ internal sealed class AgentProcessService(
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt);
         signals.Reload.SetHandler(agent.Reload);
         signals.RestartInPlace.SetHandler(agent.RestartInPlace);
+        await using var memoryRelease = new Timer(static _ => ProcessResources.ReleaseMemory());
+        memoryRelease.Change(MemoryReleaseDelay, Timeout.InfiniteTimeSpan);
         try
         {
             return await agent.RunAsync(services);
