@@ -171,7 +171,8 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     [Fact]
     public async Task ReportsWhatHoldsBackVacuum_AndAnArchiverThatHangs()
     {
-        await SetAsync("archive_command = 'sleep 100'");
+        // The command ends with the archiver. Killing the server does not kill the commands that it has started.
+        await SetAsync("archive_command = 'tail --pid=$PPID --follow /dev/null'");
         await using var source = _server.CreateDataSource();
         await using var idle = await source.OpenConnectionAsync(TestServer.Cancellation);
         await using var begin = new NpgsqlCommand("BEGIN; SELECT txid_current()", idle);
