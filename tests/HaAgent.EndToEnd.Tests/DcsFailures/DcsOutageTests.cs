@@ -1,6 +1,7 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
@@ -10,7 +11,8 @@ public class DcsOutageTests : ClusterTestBase
     public async Task DoesNotInterruptWrites_WhenOutageIsShorterThanTtl()
     {
         // The outage includes the start of three servers, which takes ZooKeeper more than 10 s on a busy machine.
-        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = 45 }.WithWholeTtlGuaranteed());
+        var ttl = TestDcs.Selected == TestDcsKind.ZooKeeper ? 45 : 20;
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = ttl }.WithWholeTtlGuaranteed());
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var postmaster = leader.FindPostmasterPid();

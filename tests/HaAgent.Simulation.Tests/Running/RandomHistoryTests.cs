@@ -54,7 +54,7 @@ public class RandomHistoryTests
     }
 
     public static TheoryData<ulong> RepeatedSeeds =>
-        [ClusterPlan.FirstConsulSeed, .. new ulong[] { 8, 7 }.Take(SimulationLimits.MaxSeeds)];
+        [ClusterPlan.FirstConsulSeed, 1577, .. new ulong[] { 8, 7 }.Take(SimulationLimits.MaxSeeds)];
 
     [Theory]
     [MemberData(nameof(RepeatedSeeds))]
