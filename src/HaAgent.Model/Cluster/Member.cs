@@ -126,6 +126,9 @@ public sealed record Member
     public bool HasPrimaryRole => Role == PostgresRole.Primary;
     public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
 
+    /// <summary>Whether the member key shows a primary that is running or restarting.</summary>
+    public bool IsActivePrimary => HasPrimaryRole && State is PostgresState.Running or PostgresState.Restarting;
+
     /// <summary>Parses <see cref="Raw"/>.</summary>
     public JsonElement ParseRecord() => JsonInput.Parse(Raw);
 }

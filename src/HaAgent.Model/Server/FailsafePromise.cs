@@ -11,8 +11,8 @@ namespace HaAgent.Model.Server;
 public sealed record FailsafePromise(NodeName To, Instant GivenAt, Instant Until)
 {
     /// <summary>
-    /// Whether a DCS snapshot taken after the promise was given has shown a leader that runs as primary. Only then is
-    /// a member key that shows anything else known to be newer than the promise.
+    /// Whether a DCS snapshot taken after the promise was given has shown the leader as a running primary. Until then,
+    /// a member key that shows a stopped server may be older than the promise, and must not end it.
     /// </summary>
     public bool HasSeenPrimary { get; init; }
 

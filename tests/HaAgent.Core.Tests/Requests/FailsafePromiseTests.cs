@@ -170,7 +170,7 @@ public class FailsafePromiseTests
         Assert.NotNull(GetPromise(LockEndCause.Expired, isLeaseAlive: false));
     }
 
-    /// <summary>The key of a leader that is cut off from the DCS can also be from before its server's start.</summary>
+    /// <summary>A leader without DCS access cannot update its member key, so even "stopped" may be stale.</summary>
     [Theory]
     [InlineData(PostgresState.Running)]
     [InlineData(PostgresState.Stopped)]

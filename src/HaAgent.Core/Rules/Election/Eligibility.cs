@@ -309,10 +309,8 @@ internal static class Eligibility
     {
         var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
         var isBeingFenced = wasRunning && view.At < view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
-        var isUp =
-            member.State is PostgresState.Running or PostgresState.Restarting
-            || (member.State == PostgresState.Stopping && isBeingFenced);
-        return member.HasPrimaryRole && isUp;
+        return member.IsActivePrimary
+            || (isBeingFenced && member is { HasPrimaryRole: true, State: PostgresState.Stopping });
     }
 
     /// <summary>

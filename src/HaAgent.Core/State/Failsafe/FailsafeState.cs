@@ -155,6 +155,5 @@ public sealed record FailsafeState
     /// </remarks>
     private static bool HasPrimaryStopped(ClusterState cluster) =>
         cluster.VanishedLock is { } vanished
-        && cluster.FindMember(vanished.Key.Name) is { IsUnreadable: false } member
-        && member is not { HasPrimaryRole: true, State: PostgresState.Running or PostgresState.Restarting };
+        && cluster.FindMember(vanished.Key.Name) is { IsUnreadable: false, IsActivePrimary: false };
 }

@@ -48,7 +48,7 @@ internal static class SyncCandidates
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ThenBy(candidate => candidate.Member.Name == preferred ? 0 : RankSite(candidate, ordered, mode, site));
 
-        // In a quorum, the fastest standbys confirm. Those in less preferred sites only fill the count.
+        // Any standby of a quorum can confirm, so list those in less preferred sites only if there are too few others.
         var selected =
             settings.Mode == SyncMode.Quorum
                 ? eligible.Where(
