@@ -171,7 +171,9 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
     public async Task<TestNode> EnableQuorumModeAsync()
     {
         await ChangeConfigAsync(new() { ["synchronous_mode"] = "quorum" });
-        return await WaitForStatusAsync(B, "is in the quorum", p => (bool?)p["quorum_standby"] == true);
+        return await WaitForStatusAsync(B, "is in the quorum and has caught up", p =>
+            (bool?)p["quorum_standby"] == true && HasCaughtUp(p)
+        );
     }
 
     public async Task<TestNode> SuspendPostmasterAsync()
@@ -364,12 +366,22 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
     /// not reliable here: it is briefly "streaming" even if the source then rejects the connection because the slot
     /// does not exist yet.
     /// </summary>
-    private static async Task WaitUntilStreamingFromAsync(TestNode source, TestNode replica) =>
+    private async Task WaitUntilStreamingFromAsync(TestNode source, TestNode replica)
+    {
         await Eventually.HoldsAsync($"{replica.Name} streams from {source.Name}", WaitTimeout, async () =>
             await source.QueryAsync(
                 $"SELECT count(*) FROM pg_stat_replication WHERE application_name = '{replica.Name}' AND state = 'streaming'"
             ) == "1"
         );
+
+        // The agent may still report the previous connection, and then the gap between the two. A status that includes
+        // a new WAL record is more recent than both.
+        var lsn = await (_leader ?? A).QueryAsync("SELECT (pg_logical_emit_message(true, '', '') - '0/0')::int8");
+        var written = long.Parse(lsn ?? "", CultureInfo.InvariantCulture);
+        await WaitForStatusAsync(replica, "reports WAL from its new connection", p =>
+            (long?)p["xlog"]?["replayed_location"] >= written
+        );
+    }
 
     private static async Task<TestNode> WaitForStatusAsync(
         TestNode node,
