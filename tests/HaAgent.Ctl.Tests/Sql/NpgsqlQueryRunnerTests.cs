@@ -4,6 +4,7 @@ using HaAgent.Ctl.Tests.Doubles;
 namespace HaAgent.Ctl.Tests.Sql;
 
 /// <summary>Runs the <c>query</c> command against a real PostgreSQL server.</summary>
+[Collection(nameof(ConnectTimeoutSensitive))]
 public sealed class NpgsqlQueryRunnerTests(QueryServerFixture server)
     : IClassFixture<QueryServerFixture>,
         IAsyncLifetime
