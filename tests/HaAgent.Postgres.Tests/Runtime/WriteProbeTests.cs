@@ -278,6 +278,10 @@ public class WriteProbeTests
         LinuxProcesses.Send(pid, Signal.Stop);
         try
         {
+            // Until it is scheduled and receives the signal, the process is runnable, which counts as working.
+            await Eventually.HoldsAsync("the process is stopped", TestServer.WaitTimeout, () =>
+                File.ReadLines($"/proc/{pid}/status").Contains("State:\tT (stopped)")
+            );
             await action();
         }
         finally
