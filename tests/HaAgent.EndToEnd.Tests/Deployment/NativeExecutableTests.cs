@@ -53,8 +53,10 @@ public class NativeExecutableTests : ClusterTestBase
         Assert.True(list.ExitCode == 0, list.Err);
         Assert.Contains($"\"Member\": \"{leader.Name}\"", list.Out, StringComparison.Ordinal);
 
+        // The startup ends with the first round of checks and a full garbage collection, after about 15 s.
+        const int StartupCycles = 4;
         const int Cycles = 3;
-        await WaitForHeartbeatsAsync(leader, 1);
+        await WaitForHeartbeatsAsync(leader, StartupCycles);
         var before = leader.GetProcessorTime();
         await WaitForHeartbeatsAsync(leader, Cycles);
         var used = (leader.GetProcessorTime() - before) / Cycles;
