@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
@@ -280,7 +281,7 @@ public class WriteProbeTests
         {
             // Until it is scheduled and receives the signal, the process is runnable, which counts as working.
             await Eventually.HoldsAsync("the process is stopped", TestServer.WaitTimeout, () =>
-                File.ReadLines($"/proc/{pid}/status").Contains("State:\tT (stopped)")
+                ProcScan.IsStopped(pid)
             );
             await action();
         }
