@@ -16,7 +16,7 @@ internal sealed class AgentProcessService(
     IServiceProvider services
 ) : BackgroundService
 {
-    /// <summary>When to release the memory that the startup has used. By then the server usually runs.</summary>
+    /// <summary>When to free the memory used by the agent's startup. PostgreSQL is usually running by then.</summary>
     private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(15);
 
     private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -116,7 +116,7 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} does not."));
         }
 
-        // The switchover needs this request, and the login to the source, when writes have already stopped.
+        // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
         var reply = await target.CheckPromotionAsync();
         if (reply.Status is not (200 or 412))
         {
