@@ -45,12 +45,6 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
         var total = survey.Settings.DcsSites.Values.Sum();
         var left = total - survey.Settings.DcsSites.GetValueOrDefault(site);
         var hasQuorum = total == 0 || left > total / 2;
-        var dcs = (total, hasQuorum) switch
-        {
-            (0, _) => "provided that the DCS keeps its quorum (haagent.dcs_sites is not set)",
-            (_, true) => $"and the DCS keeps its quorum ({left} of {total} servers)",
-            _ => $"as the DCS loses its quorum ({left} of {total} servers)",
-        };
         var (outcome, isTolerated) =
             survey.Cluster.LeaderMember?.Site == site
                 ? PredictElection(survey, site, hasQuorum)
@@ -59,7 +53,14 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
                     site,
                     hasQuorum || (survey.Settings.IsFailsafeConfigured && lost.IsEmpty)
                 );
-        return new(site, [.. lost.Select(member => member.Name.Value)], $"{outcome}, {dcs}", isTolerated);
+        var sentence = (total, hasQuorum) switch
+        {
+            (0, _) when !isTolerated => outcome, // writes stop with or without a quorum
+            (0, _) => $"{outcome}, provided that the DCS keeps its quorum (haagent.dcs_sites is not set)",
+            (_, true) => $"{outcome}, and the DCS keeps its quorum ({left} of {total} servers)",
+            _ => $"{outcome}, as the DCS loses its quorum ({left} of {total} servers)",
+        };
+        return new(site, [.. lost.Select(member => member.Name.Value)], sentence, isTolerated);
     }
 
     private static (string, bool) PredictSurvivingLeader(ClusterSurvey survey, string site, bool keepsLock)

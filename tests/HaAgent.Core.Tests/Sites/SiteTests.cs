@@ -97,6 +97,16 @@ public class SiteTests
     }
 
     [Theory]
+    [InlineData("b", "provided that the DCS keeps its quorum (haagent.dcs_sites is not set)")]
+    [InlineData("c", "no member is promoted")]
+    public void MentionsUnknownQuorum_OnlyIfWritesDependOnIt(string standby, string expected)
+    {
+        var survey = SurveyBuilder.Healthy(Given.WithSites(Given.Primary().WithSyncStandbys(0, standby)));
+
+        Assert.EndsWith(expected, ClusterExplainer.Explain(survey).Sites[0].Outcome, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("b", 1, "b takes over, no acknowledged commit is lost, and the DCS keeps its quorum (2 of 3")]
     [InlineData("c", 1, "acknowledged commits can be lost, and no member is promoted")]
     [InlineData("b", 2, "no member is promoted, as the DCS loses its quorum (2 of 4")]
