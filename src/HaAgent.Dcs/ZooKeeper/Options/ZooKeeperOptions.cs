@@ -157,7 +157,7 @@ internal static class ZooKeeperSchema
         var granted = acls.Aggregate(0, (bits, acl) => bits | acl.Permissions);
         if (acls.Length > 0 && (granted & MemberPermissions) != MemberPermissions)
         {
-            yield return "zookeeper.set_acls: members need CREATE, READ, WRITE and DELETE, or superuser rights.";
+            yield return "zookeeper.set_acls: grant CREATE, READ, WRITE and DELETE, or use the ZooKeeper superuser.";
         }
     }
 
