@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
-using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
@@ -279,10 +278,6 @@ public class WriteProbeTests
         LinuxProcesses.Send(pid, Signal.Stop);
         try
         {
-            // Until it is scheduled and receives the signal, the process is runnable, which counts as working.
-            await Eventually.HoldsAsync("the process is stopped", TestServer.WaitTimeout, () =>
-                ProcScan.IsStopped(pid)
-            );
             await action();
         }
         finally

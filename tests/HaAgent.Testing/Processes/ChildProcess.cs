@@ -100,14 +100,8 @@ public sealed class ChildProcess : IAsyncDisposable
     /// <summary>Sends a signal. Returns false if the process has already exited.</summary>
     public bool Send(Signal signal) => !_process.HasExited && LinuxProcesses.Send(Pid, signal);
 
-    /// <summary>Sends SIGSTOP to every process in the session, and waits until this process has stopped.</summary>
-    public void Freeze()
-    {
-        SendToSession(Signal.Stop);
-
-        // One thread receives the signal. The others keep running until that thread has been scheduled.
-        SpinWait.SpinUntil(() => LinuxProcesses.Read(Pid) is not { State: 'R' or 'S' }, TimeSpan.FromSeconds(5));
-    }
+    /// <summary>Sends SIGSTOP to every process in the session.</summary>
+    public void Freeze() => SendToSession(Signal.Stop);
 
     public void Thaw() => SendToSession(Signal.Continue);
 

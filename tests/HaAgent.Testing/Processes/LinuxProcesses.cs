@@ -8,6 +8,7 @@ namespace HaAgent.Testing.Processes;
 public static class LinuxProcesses
 {
     /// <summary>Sends a signal. Returns false if the process does not exist.</summary>
+    /// <remarks>For SIGSTOP, waits until the process has received the signal.</remarks>
     public static bool Send(int pid, Signal signal)
     {
         if (pid <= 1)
@@ -17,6 +18,12 @@ public static class LinuxProcesses
 
         if (Libc.kill(pid, (int)signal) == 0)
         {
+            if (signal == Signal.Stop)
+            {
+                // The process stays runnable, and its other threads keep running, until it has been scheduled.
+                SpinWait.SpinUntil(() => Read(pid) is not { State: 'R' or 'S' }, TimeSpan.FromSeconds(5));
+            }
+
             return true;
         }
 
