@@ -53,7 +53,7 @@ public class ObstructedElectionTests : WriteGapTestBase
         var former = await StartAsync(new() { DcsOverrides = new() { ["synchronous_mode"] = true } });
         var hung = (await WaitForSyncStandbysAsync(1))[0];
         await using var writer = await StartWriterAsync();
-        LinuxProcesses.Send(hung.FindPostmasterPid()!.Value, Signal.Stop);
+        LinuxProcesses.Suspend(hung.FindPostmasterPid()!.Value);
         await Eventually.HoldsAsync("the healthy standby is synchronous", LongTimeout, async () =>
             (await WaitForSyncStandbysAsync(1))[0] != hung
         );

@@ -132,7 +132,7 @@ public class StuckPrimaryTests : WriteGapTestBase
     {
         await using var connection = await primary.ConnectAsync();
         await using var query = new NpgsqlCommand("SELECT pid FROM pg_stat_replication", connection);
-        LinuxProcesses.Send((int)(await query.ExecuteScalarAsync())!, Signal.Stop);
+        LinuxProcesses.Suspend((int)(await query.ExecuteScalarAsync())!);
     }
 
     private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)

@@ -109,7 +109,7 @@ public abstract class SharedClusterTestBase(SharedClusterFixture fixture) : IAsy
 
     protected void Suspend(int pid)
     {
-        LinuxProcesses.Send(pid, Signal.Stop);
+        LinuxProcesses.Suspend(pid);
         _suspendedPids.Add(pid);
     }
 

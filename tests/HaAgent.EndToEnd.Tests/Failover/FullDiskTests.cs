@@ -69,7 +69,7 @@ public class FullDiskTests : ClusterTestBase
         var walSender = leader
             .GetPostgresProcesses()
             .Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
-        LinuxProcesses.Send(walSender.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(walSender.Pid);
         const string Write5Megabytes = "SELECT pg_logical_emit_message(true, 'load', repeat('x', 5000000))";
         for (var i = 0; i < 16; i++)
         {

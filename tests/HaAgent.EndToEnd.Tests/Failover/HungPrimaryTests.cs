@@ -19,7 +19,7 @@ public class HungPrimaryTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
 
         // The writer's session keeps working, so there are commits until the server is killed.
-        LinuxProcesses.Send(leader.FindPostmasterPid()!.Value, Signal.Stop);
+        LinuxProcesses.Suspend(leader.FindPostmasterPid()!.Value);
         await WaitForFaultAsync(leader, "no_response");
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: leader);
         await Cluster.WaitForReplicasAsync(1, LongTimeout);

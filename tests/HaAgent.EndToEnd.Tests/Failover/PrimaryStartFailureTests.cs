@@ -37,7 +37,7 @@ public class PrimaryStartFailureTests : ClusterTestBase
         await using var suspendedSession = await second.ConnectAsync();
 
         // The suspended backend blocks the shutdown. The agent aborts the switchover and tries to restart the primary.
-        LinuxProcesses.Send(suspendedSession.ProcessID, Signal.Stop);
+        LinuxProcesses.Suspend(suspendedSession.ProcessID);
         var switchover = second.Rest.PostAsync("/switchover", new() { ["leader"] = second.Name });
         await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: second);
         await switchover;

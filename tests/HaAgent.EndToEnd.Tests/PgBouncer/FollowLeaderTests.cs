@@ -86,7 +86,7 @@ public class FollowLeaderTests : PoolerTestBase
         var backend = (int)(await query.ExecuteScalarAsync())!;
 
         // As on a lost host, the pooler's connection is neither closed nor answered.
-        LinuxProcesses.Send(backend, Signal.Stop);
+        LinuxProcesses.Suspend(backend);
         await leader.KillAgentAndGuardAsync();
         LinuxProcesses.KillAll(() => [.. leader.GetPostgresProcesses().Where(process => process.Pid != backend)]);
 

@@ -29,7 +29,7 @@ public class SavedDivergedWalTests : ClusterTestBase
         var sender = oldPrimary
             .GetPostgresProcesses()
             .Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
-        LinuxProcesses.Send(sender.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(sender.Pid);
         var lostXids = new List<string?>();
         for (var i = 0; i < 5; i++)
         {

@@ -22,7 +22,7 @@ public class FrozenWalSenderTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
         var sender = await GetWalSenderAsync(leader, standby);
 
-        LinuxProcesses.Send(sender, Signal.Stop);
+        LinuxProcesses.Suspend(sender);
 
         await writer.WaitForCommitAsync(LongTimeout);
         Assert.Equal(sender, await GetWalSenderAsync(leader, standby));

@@ -160,7 +160,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         );
 
         // Suspend the agent too. It would report the fault before the leader notices the stall.
-        LinuxProcesses.Send(hanging.Agent.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(hanging.Agent.Pid);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
         await WaitForLogAsync(leader, $"The synchronous standby {hanging.Name} is connected but has confirmed no WAL");
         await Eventually.HoldsAsync($"{other.Name} is the synchronous standby", LongTimeout, async () =>

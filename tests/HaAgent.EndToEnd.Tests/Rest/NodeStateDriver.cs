@@ -424,7 +424,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 
     private void Suspend(int pid)
     {
-        LinuxProcesses.Send(pid, Signal.Stop);
+        LinuxProcesses.Suspend(pid);
         _suspendedPids.Add(pid);
     }
 

@@ -44,7 +44,7 @@ public class KerberosTests : ClusterTestBase
         var former = await Cluster.WaitForLeaderAsync(LongTimeout);
 
         var sender = await former.QueryAsync("SELECT pid FROM pg_stat_replication");
-        LinuxProcesses.Send(int.Parse(sender!, provider: null), Signal.Stop);
+        LinuxProcesses.Suspend(int.Parse(sender!, provider: null));
         await former.QueryAsync("CREATE TABLE lost ()");
         await Cluster.KillHostAndRevokeLeaseAsync(former);
         await Cluster.WaitForLeaderAsync(LongTimeout, former);

@@ -58,7 +58,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
     private static async Task WriteUnsentRowsAsync(TestNode source)
     {
         var sender = source.GetPostgresProcesses().Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
-        LinuxProcesses.Send(sender.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(sender.Pid);
         await source.QueryAsync($"INSERT INTO t SELECT generate_series(1, {Rows})");
     }
 

@@ -26,7 +26,7 @@ internal sealed class SuspendedProcess : IDisposable
     private static SuspendedProcess Suspend(TestNode node, string title)
     {
         var process = node.GetPostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal));
-        LinuxProcesses.Send(process.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(process.Pid);
         return new SuspendedProcess(process.Pid);
     }
 

@@ -169,7 +169,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         await using var suspendedSession = await oldLeader.ConnectAsync();
-        LinuxProcesses.Send(suspendedSession.ProcessID, Signal.Stop); // the shutdown waits for this backend
+        LinuxProcesses.Suspend(suspendedSession.ProcessID); // the shutdown waits for this backend
 
         var response = await oldLeader.Rest.PostAsync("/switchover", new() { ["leader"] = oldLeader.Name });
         Assert.True(response.StatusCode == 503, $"{response.StatusCode} {response.Body}");

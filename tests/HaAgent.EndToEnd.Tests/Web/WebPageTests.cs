@@ -119,7 +119,7 @@ public sealed class WebPageTests : ClusterTestBase
             (await leader.QueryAsync("SELECT pid::text FROM pg_stat_replication WHERE state = 'streaming'"))!,
             CultureInfo.InvariantCulture
         );
-        LinuxProcesses.Send(senderPid, Signal.Stop);
+        LinuxProcesses.Suspend(senderPid);
         await leader.QueryAsync("SELECT pg_logical_emit_message(true, '', repeat('x', 4000000))::text");
 
         await browser.WaitForTextAsync("#urgent strong", "has stopped receiving WAL");

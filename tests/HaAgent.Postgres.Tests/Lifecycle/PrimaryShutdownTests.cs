@@ -118,7 +118,7 @@ public class PrimaryShutdownTests
             .FindByWorkingDirectory(b.Options.DataDirectory)
             .Single(process => process.Title.Contains("walreceiver", StringComparison.Ordinal))
             .Pid;
-        LinuxProcesses.Send(receiver, Signal.Stop);
+        LinuxProcesses.Suspend(receiver);
         try
         {
             await a.QueryAsync(

@@ -31,7 +31,7 @@ public class PromotionWakeUpTests
 
         // A suspended postmaster starts no new walreceiver. This extends the gap between two connection attempts, which
         // otherwise lasts a few milliseconds.
-        LinuxProcesses.Send(a.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(a.Pid);
         connection.Dispose();
         await Eventually.HoldsAsync(
             "the walreceiver has exited",

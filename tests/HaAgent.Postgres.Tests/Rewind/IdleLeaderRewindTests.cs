@@ -23,7 +23,7 @@ public class IdleLeaderRewindTests
 
         // The background writer would log a snapshot of the running transactions within 15 s, and so end the wait.
         var writer = await b.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'");
-        LinuxProcesses.Send(int.Parse(writer!, CultureInfo.InvariantCulture), Signal.Stop);
+        LinuxProcesses.Suspend(int.Parse(writer!, CultureInfo.InvariantCulture));
         await b.QueryAsync(lastStatement);
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
 

@@ -275,7 +275,7 @@ public class WriteProbeTests
 
     private static async Task WhileSuspendedAsync(int pid, Func<Task> action)
     {
-        LinuxProcesses.Send(pid, Signal.Stop);
+        LinuxProcesses.Suspend(pid);
         try
         {
             await action();

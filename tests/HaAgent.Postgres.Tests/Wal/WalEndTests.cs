@@ -208,7 +208,7 @@ public sealed class WalEndTests
 
         // PostgreSQL begins a checkpoint right after a promotion. Suspend the checkpointer to prevent that.
         var checkpointer = await a.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
-        LinuxProcesses.Send(int.Parse(checkpointer!, CultureInfo.InvariantCulture), Signal.Stop);
+        LinuxProcesses.Suspend(int.Parse(checkpointer!, CultureInfo.InvariantCulture));
         await a.QueryAsync("SELECT pg_promote()");
         await FreezeBackgroundWriterAsync(a);
         await CommitAsync(a, 10);
@@ -352,7 +352,7 @@ public sealed class WalEndTests
             () => server.QueryAsync("SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'BgWriter%'"),
             TestServer.Cancellation
         );
-        LinuxProcesses.Send(int.Parse(pid, CultureInfo.InvariantCulture), Signal.Stop);
+        LinuxProcesses.Suspend(int.Parse(pid, CultureInfo.InvariantCulture));
     }
 
     /// <summary>Kills the server and waits until the agent has read the end of the WAL.</summary>

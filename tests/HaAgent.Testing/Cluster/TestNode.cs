@@ -177,10 +177,7 @@ public sealed partial class TestNode : IAsyncDisposable
     public void SuspendPostgres()
     {
         LinuxProcesses.Send(FindPostmasterPid()!.Value, Signal.Stop);
-        foreach (var process in GetPostgresProcesses())
-        {
-            LinuxProcesses.Send(process.Pid, Signal.Stop);
-        }
+        LinuxProcesses.Suspend(GetPostgresProcesses().Select(process => process.Pid));
     }
 
     /// <summary>Simulates the loss of the host by killing the agent, the lease guard and PostgreSQL.</summary>

@@ -101,9 +101,15 @@ public sealed class ChildProcess : IAsyncDisposable
     public bool Send(Signal signal) => !_process.HasExited && LinuxProcesses.Send(Pid, signal);
 
     /// <summary>Sends SIGSTOP to every process in the session.</summary>
-    public void Freeze() => SendToSession(Signal.Stop);
+    public void Freeze() => LinuxProcesses.Suspend(LinuxProcesses.FindBySession(Pid).Select(process => process.Pid));
 
-    public void Thaw() => SendToSession(Signal.Continue);
+    public void Thaw()
+    {
+        foreach (var process in LinuxProcesses.FindBySession(Pid))
+        {
+            LinuxProcesses.Send(process.Pid, Signal.Continue);
+        }
+    }
 
     /// <summary>Simulates a crash by sending SIGKILL to this process only, and waits until it has exited.</summary>
     public async Task KillAsync()
@@ -147,13 +153,5 @@ public sealed class ChildProcess : IAsyncDisposable
     {
         await KillSessionAsync();
         _process.Dispose();
-    }
-
-    private void SendToSession(Signal signal)
-    {
-        foreach (var process in LinuxProcesses.FindBySession(Pid))
-        {
-            LinuxProcesses.Send(process.Pid, signal);
-        }
     }
 }

@@ -8,7 +8,6 @@ namespace HaAgent.Testing.Processes;
 public static class LinuxProcesses
 {
     /// <summary>Sends a signal. Returns false if the process does not exist.</summary>
-    /// <remarks>For SIGSTOP, waits until the process has received the signal.</remarks>
     public static bool Send(int pid, Signal signal)
     {
         if (pid <= 1)
@@ -18,12 +17,6 @@ public static class LinuxProcesses
 
         if (Libc.kill(pid, (int)signal) == 0)
         {
-            if (signal == Signal.Stop)
-            {
-                // The process stays runnable, and its other threads keep running, until it has been scheduled.
-                SpinWait.SpinUntil(() => Read(pid) is not { State: 'R' or 'S' }, TimeSpan.FromSeconds(5));
-            }
-
             return true;
         }
 
@@ -32,6 +25,15 @@ public static class LinuxProcesses
             : throw new InvalidOperationException(
                 $"Could not send signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}"
             );
+    }
+
+    /// <summary>Sends SIGSTOP to all of the processes, and then waits until each has received it.</summary>
+    public static void Suspend(params IEnumerable<int> pids)
+    {
+        var signaled = pids.ToList().FindAll(pid => Send(pid, Signal.Stop));
+
+        // A process stays runnable, and its other threads keep running, until it has been scheduled.
+        SpinWait.SpinUntil(() => !signaled.Exists(pid => Read(pid) is { State: 'R' or 'S' }), TimeSpan.FromSeconds(5));
     }
 
     /// <summary>Returns whether the process exists and is not a zombie.</summary>
