@@ -32,7 +32,7 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         await SwitchOverAsync(Product.HaAgent, primary);
         await WaitForSyncStandbysAsync(1);
 
-        SuspendPostgres(primary);
+        await SuspendWhenReplicatedAsync(primary, standby);
         await Cluster.WaitForLeaderAsync(standby, StepTimeout);
         await Cluster.WaitUntilStreamingAsync(primary, StepTimeout);
         await writer.WaitForCommitAsync(StepTimeout);
@@ -82,7 +82,14 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
             await primary.QueryAsync("SELECT pg_logical_emit_message(true, 'load', repeat('x', 10 * 1024 * 1024))");
         }
 
-        // Patroni cannot be sent the WAL that it lacks, so block the clients and the WAL writer until the crash.
+        await SuspendWhenReplicatedAsync(primary, standby);
+        primary.KillPostgres();
+    }
+
+    /// <summary>Suspends the primary at a moment when the standby has all of its WAL.</summary>
+    /// <remarks>Patroni cannot be sent missing WAL, so the primary would otherwise restart in place.</remarks>
+    private static async Task SuspendWhenReplicatedAsync(TestNode primary, TestNode standby)
+    {
         await using var session = await primary.ConnectAsync();
         await using var block = new Npgsql.NpgsqlCommand("BEGIN; LOCK ledger, witness IN SHARE MODE", session);
         await block.ExecuteNonQueryAsync();
@@ -92,21 +99,12 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         await Eventually.HoldsAsync("the WAL writer is idle", ShortTimeout, () =>
             LinuxProcesses.Read(walWriter.Pid)?.State == 'S'
         );
-        LinuxProcesses.Send(walWriter.Pid, Signal.Stop);
+        LinuxProcesses.Suspend(walWriter.Pid);
         await primary.QueryAsync("SELECT pg_logical_emit_message(true, 'flush', '')");
         await TestCluster.WaitUntilCaughtUpAsync(primary, [standby], StepTimeout);
 
         // A client that outlived the session with the lock would still commit.
-        SuspendPostgres(primary);
-        primary.KillPostgres();
-    }
-
-    private static void SuspendPostgres(TestNode node)
-    {
-        foreach (var process in node.GetPostgresProcesses())
-        {
-            LinuxProcesses.Send(process.Pid, Signal.Stop);
-        }
+        primary.SuspendPostgres();
     }
 
     private async Task RunDoctorBesidePatroniAsync(TestNode patroni, TestNode haAgent)
