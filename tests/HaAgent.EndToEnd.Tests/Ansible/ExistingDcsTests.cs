@@ -53,4 +53,19 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site.RunAsync("remove_member -e haagent_remove=node2 -e haagent_delete_data=node2");
         await _site["node2"].RunAsync("test ! -e /var/lib/postgresql/demo/data");
     }
+
+    [Fact(Explicit = true)]
+    public async Task DeploysAClusterOnZooKeeper()
+    {
+        await _site.StartAsync(AnsibleSite.Debian12, hostCount: 2);
+        await AnsibleSite.InstallAsync(_site.Controller, "zookeeperd");
+        await _site.Controller.RunAsync("systemctl start zookeeper");
+        await _site.Controller.WaitUntilAsync(": </dev/tcp/127.0.0.1/2181");
+        await _site.WriteInventoryAsync([1, 2], "haagent_dcs: {zookeeper: {hosts: ['10.0.0.250:2181']}}");
+
+        await _site.RunAsync("deploy");
+
+        await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
+        await _site.AssertUnchangedAsync("deploy");
+    }
 }
