@@ -31,6 +31,9 @@ internal sealed record PostmasterPidFile(
     /// <summary>The server's major version from <c>PG_VERSION</c>. Unknown if that file cannot be read.</summary>
     public PostgresVersion Version { get; init; }
 
+    /// <summary>Returns whether the postmaster with this PID has recorded an address on which it listens.</summary>
+    public bool HasAddressOf(int pid) => Pid == pid && (ListenAddress.Length > 0 || SocketDirectory.Length > 0);
+
     /// <summary>Reads the PID file. Returns null if the file is missing or does not contain a PID yet.</summary>
     public static PostmasterPidFile? TryRead(string dataDirectory)
     {

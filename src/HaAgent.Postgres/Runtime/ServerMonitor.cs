@@ -21,6 +21,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private static readonly TimeSpan ChildCrashPollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan StartupSampleDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxTimeToListen = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PidFileTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly ServerContext _context;
     private readonly ChildCrashDetector _childCrashes;
@@ -121,6 +123,23 @@ internal sealed class ServerMonitor : IAsyncDisposable
         };
     }
 
+    /// <summary>Returns whether the postmaster has just been started and does not listen yet.</summary>
+    /// <remarks>
+    /// A connection would be refused. For that error, the runtime loads its stack trace tables, and keeps their 2.5 MB.
+    /// </remarks>
+    public async Task<bool> IsAboutToListenAsync(ServerProcess.Running server)
+    {
+        if (_context.Now >= server.Since + MaxTimeToListen || _pidFile?.HasAddressOf(server.Pid) == true)
+        {
+            return false;
+        }
+
+        return await _context.Disk.TryRunAsync(
+            () => PostmasterPidFile.TryRead(_context.DataDirectory)?.HasAddressOf(server.Pid) != true,
+            PidFileTimeout
+        );
+    }
+
     public async ValueTask DisposeAsync()
     {
         _disposed = true;
@@ -212,6 +231,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
         TimeSpan timeout
     )
     {
+        if (await IsAboutToListenAsync(server))
+        {
+            return (new SqlReading.Unknown("PostgreSQL does not listen yet"), 0);
+        }
+
         var deadline = _context.Now + timeout;
         var result = await probe.ProbeAsync(_pidFile, server, deadline);
         return result.Reading is SqlReading.Unknown && _childCrashes.HasCrashed(server)

@@ -117,7 +117,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             _connection.Reset();
         }
 
-        if (process is not ServerProcess.Running { Pid: var pid })
+        if (process is not ServerProcess.Running { Pid: var pid } server || await monitor.IsAboutToListenAsync(server))
         {
             return WriteFault.None;
         }

@@ -27,4 +27,12 @@ public class PostmasterPidFileTests
         Assert.Null(PostmasterPidFile.TryParse([]));
         Assert.Null(PostmasterPidFile.TryParse(["", "x"]));
     }
+
+    [Theory]
+    [InlineData("7", "", "", false)]
+    [InlineData("7", "", "*", true)]
+    [InlineData("7", "/tmp", "", true)]
+    [InlineData("6", "/tmp", "*", false)]
+    public void HasAddress_OnlyOfTheListeningPostmaster(string pid, string socket, string host, bool expected) =>
+        Assert.Equal(expected, PostmasterPidFile.TryParse([pid, "/data", "1", "5432", socket, host])!.HasAddressOf(7));
 }
