@@ -34,7 +34,8 @@ internal static class DebianRoots
           "$suite" "$root" "$mirror"
         echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/test"
         chroot "$root" apt-get install --yes --download-only --no-install-recommends ansible-core ansible-lint \
-          etcd-client etcd-server haproxy patroni pgbackrest pgbouncer postgresql python3-apt python3-etcd xz-utils
+          etcd-client etcd-server haproxy patroni pgbackrest pgbouncer postgresql python3-apt python3-etcd xz-utils \
+          zookeeperd
         mkdir "$root/srv/mirror"
         mv "$root"/var/cache/apt/archives/*.deb "$root/srv/mirror"
         (cd "$root/srv/mirror" && dpkg-scanpackages . >Packages)
