@@ -9,6 +9,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Web;
 
 /// <summary>Uses the web page in Chromium, as an operator would.</summary>
+/// <remarks>Chromium aborts its requests with ERR_NETWORK_CHANGED when another test creates a network.</remarks>
+[Collection(nameof(NonParallel))]
 public sealed class WebPageTests : ClusterTestBase
 {
     private const string Markup = "<img src=x onerror=alert(1)>";
