@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
@@ -275,9 +276,13 @@ public class WriteProbeTests
 
     private static async Task WhileSuspendedAsync(int pid, Func<Task> action)
     {
-        LinuxProcesses.Suspend(pid);
+        LinuxProcesses.Send(pid, Signal.Stop);
         try
         {
+            // Until it is scheduled and receives the signal, the process is runnable, which counts as working.
+            await Eventually.HoldsAsync("the process is stopped", TestServer.WaitTimeout, () =>
+                ProcScan.IsStopped(pid)
+            );
             await action();
         }
         finally
