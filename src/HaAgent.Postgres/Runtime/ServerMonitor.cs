@@ -125,7 +125,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
     /// <summary>Returns whether the postmaster has just been started and does not listen yet.</summary>
     /// <remarks>
-    /// A connection would be refused. For that error, the runtime loads its stack trace tables, and keeps their 2.5 MB.
+    /// A connection would be refused. That error makes .NET load 2.5 MB of stack trace data, which it never frees.
     /// </remarks>
     public async Task<bool> IsAboutToListenAsync(ServerProcess.Running server)
     {

@@ -100,7 +100,7 @@ public sealed class ChildProcess : IAsyncDisposable
     /// <summary>Sends a signal. Returns false if the process has already exited.</summary>
     public bool Send(Signal signal) => !_process.HasExited && LinuxProcesses.Send(Pid, signal);
 
-    /// <summary>Sends SIGSTOP to every process in the session.</summary>
+    /// <summary>Sends SIGSTOP to every process in the session, and waits for its delivery.</summary>
     public void Freeze() => LinuxProcesses.Suspend(LinuxProcesses.FindBySession(Pid).Select(process => process.Pid));
 
     public void Thaw()

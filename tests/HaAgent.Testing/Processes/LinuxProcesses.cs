@@ -27,7 +27,7 @@ public static class LinuxProcesses
             );
     }
 
-    /// <summary>Sends SIGSTOP to all of the processes, and then waits until each has received it.</summary>
+    /// <summary>Sends SIGSTOP to all of the processes, and then waits up to 5 s until each has received it.</summary>
     public static void Suspend(params IEnumerable<int> pids)
     {
         var signaled = pids.ToList().FindAll(pid => Send(pid, Signal.Stop));
