@@ -28,12 +28,11 @@
 - name: Stop the member
   when: _haagent_is_first
   vars:
+    _haagent_awaited: "{{ _haagent_with_data | map(attribute='name') | list }}"
     _haagent_is_listed: "{{ haagent_remove in _haagent_listed | map(attribute='Member') }}"
   block:
     - name: Wait for the remaining members
       ansible.builtin.import_tasks: wait.yml
-      vars:
-        _haagent_awaited: "{{ _haagent_with_data | map(attribute='name') | list }}"
 
     - name: Read what the role has set up on the host
       ansible.builtin.slurp:
@@ -52,6 +51,23 @@
           {{ haagent_remove }} is unreachable or was not set up for this cluster, so it cannot be stopped or erased.
           Switch it off, wait until 'haagentctl list' omits it, and run the playbook without haagent_delete_data.
         quiet: true
+
+    - name: Check whether the agent of the member is running
+      ansible.builtin.command: systemctl show --property ActiveState --value haagent # noqa: command-instead-of-module
+      delegate_to: "{{ haagent_remove }}"
+      register: _haagent_leaving_service
+      changed_when: false
+      when: _haagent_is_listed
+
+    # A stopped agent cannot be drained, but stays in the list for up to ttl.
+    - name: Wait until the member key of a stopped agent has expired
+      ansible.builtin.include_tasks: wait.yml
+      vars:
+        _haagent_absent: "{{ haagent_remove }}"
+      when:
+        - not ansible_check_mode
+        - _haagent_is_listed
+        - _haagent_leaving_service.stdout in ['deactivating', 'inactive', 'failed']
 
     - name: Drain the member
       ansible.builtin.command: "{{ _haagent_ctl }} drain {{ haagent_cluster }} {{ haagent_remove }} {{ _haagent_drain_options }}"
