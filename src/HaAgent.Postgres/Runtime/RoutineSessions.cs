@@ -21,11 +21,15 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
 
     private static readonly TimeSpan InspectionTimeout = TimeSpan.FromSeconds(6);
 
+    /// <summary>How long work waits for the default session before it opens a second one.</summary>
+    private static readonly TimeSpan BusySessionTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly ConcurrentDictionary<string, SqlSession> _idle = new();
     private readonly SemaphoreSlim _inspection = new(1);
+    private Task _lastDefaultWork = Task.CompletedTask;
 
     /// <summary>Runs the queries of a check, which then neither wait for locks nor appear in the log.</summary>
-    /// <remarks>Checks take turns. Other work never waits for them, but opens a second session.</remarks>
+    /// <remarks>Checks run one at a time, so that slow checks do not open further sessions.</remarks>
     public async Task<T> InspectAsync<T>(Func<SqlSession, Task<T>> inspect)
     {
         await _inspection.WaitAsync();
@@ -53,6 +57,42 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
         TimeSpan timeout,
         CancellationToken cancellationToken,
         string? database = null
+    )
+    {
+        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            if (database is null)
+            {
+                // Tasks with the same period can overlap in every round, and one of them would log in each time.
+                await Interlocked
+                    .Exchange(ref _lastDefaultWork, finished.Task)
+                    .WaitAsync(BusySessionTimeout, context.Clock, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            return await RunInSessionAsync(work, timeout, database, cancellationToken);
+        }
+        finally
+        {
+            finished.SetResult();
+        }
+    }
+
+    /// <summary>Closes the sessions that would block <c>DROP DATABASE</c> on a primary.</summary>
+    public void LeaveSlotDatabases() => Close(_idle.Keys.Except([DefaultKey]));
+
+    public void Dispose()
+    {
+        Close(_idle.Keys);
+        _inspection.Dispose();
+    }
+
+    private async Task<T> RunInSessionAsync<T>(
+        Func<SqlSession, Task<T>> work,
+        TimeSpan timeout,
+        string? database,
+        CancellationToken cancellationToken
     )
     {
         _idle.TryRemove(database ?? DefaultKey, out var session);
@@ -85,15 +125,6 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
                 await session.DisposeAsync();
             }
         }
-    }
-
-    /// <summary>Closes the sessions that would block <c>DROP DATABASE</c> on a primary.</summary>
-    public void LeaveSlotDatabases() => Close(_idle.Keys.Except([DefaultKey]));
-
-    public void Dispose()
-    {
-        Close(_idle.Keys);
-        _inspection.Dispose();
     }
 
     private bool MayKeep(string? database) =>
