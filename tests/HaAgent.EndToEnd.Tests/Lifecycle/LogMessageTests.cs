@@ -11,18 +11,32 @@ public class LogMessageTests : ClusterTestBase
     /// <summary>These are true of every test cluster, and are logged some seconds after its start.</summary>
     private static readonly string[] SetupFindings = ["dcs_no_redundancy", "dcs_version", "archive_off"];
 
+    private static readonly string[] OutageFindings =
+    [
+        "server_down",
+        "no_primary",
+        "not_candidate",
+        "no_failover_candidate",
+    ];
+
     [Fact]
     public async Task LogsNoWarning_WhenOperationsArePlanned()
     {
         var oldLeader = await StartAsync(new ClusterOptions());
         var candidate = Cluster.Nodes.Last(node => node != oldLeader);
 
+        // After a slow initdb, the members that had to wait are rightly reported as down, up to one check later.
+        await TestCluster.WaitForCyclesAsync(oldLeader, 3, LongTimeout);
+        var bootstrapFindings = Cluster
+            .Nodes.SelectMany(node => OutageFindings.SelectMany(id => FindLines(node, $"Finding {id}")))
+            .ToList();
+
         await RunCtlAsync("switchover", "--leader", oldLeader.Name, "--candidate", candidate.Name, "--force");
         await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await RunCtlAsync("restart", Cluster.Scope, "--force");
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
-        Assert.Empty(Cluster.Nodes.SelectMany(ReadWarnings));
+        Assert.Empty(Cluster.Nodes.SelectMany(ReadWarnings).Except(bootstrapFindings));
         foreach (var node in Cluster.Nodes.OrderBy(node => node == candidate))
         {
             Assert.Equal(0, await node.StopAsync(LongTimeout));
