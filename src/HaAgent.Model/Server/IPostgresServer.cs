@@ -20,6 +20,9 @@ public sealed record StepResult(bool Succeeded, string Detail, TimeSpan Duration
     /// <summary>Whether the step may still take effect although it has failed.</summary>
     public bool IsOutcomeUnknown { get; init; }
 
+    /// <summary>Whether the step has failed because this agent has shut down the server, which is no fault.</summary>
+    public bool IsInterrupted { get; init; }
+
     /// <summary>The result of a step that threw an exception. The exception has been logged.</summary>
     internal static StepResult InternalError { get; } = Failed("internal error");
 

@@ -68,4 +68,8 @@ public sealed record ApplyResult(
     bool Reloaded,
     ImmutableArray<PendingParameter> PendingRestart,
     string Detail
-);
+)
+{
+    /// <inheritdoc cref="StepResult.IsInterrupted"/>
+    public bool IsInterrupted { get; init; }
+}

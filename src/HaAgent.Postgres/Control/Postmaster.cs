@@ -163,6 +163,9 @@ internal sealed class Postmaster : IDisposable
     /// <summary>Whether this agent has tried to stop or kill the postmaster with this PID.</summary>
     public bool WasStopRequested(int pid) => pid == _stopRequestedPid;
 
+    /// <summary>Whether the server is stopping or has stopped at this agent's request.</summary>
+    public bool IsStopRequested => (_state.Tracked?.Pid ?? LastExitedPid) is > 0 and var pid && WasStopRequested(pid);
+
     /// <summary>
     /// Suspends the postmaster, so that it starts no new children, and kills all server processes of the data
     /// directory.

@@ -33,7 +33,7 @@ internal sealed class ServerCommands(ServerContext context)
     /// checkpoint depends on the number of dirty pages. The step fails early if the checkpointer hangs.
     /// </summary>
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "checkpoint", async () =>
+        StepRunner.RunSqlAsync(context, "checkpoint", logOnlyFailure: false, async () =>
         {
             using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             await using var session = await context.ConnectAsync(timeout, cancellation.Token);
@@ -81,7 +81,7 @@ internal sealed class ServerCommands(ServerContext context)
     /// pause in the same way as a pause by the operator, so the limits are compared to distinguish the two.
     /// </remarks>
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "checking why replay is paused", logOnlyFailure: true, async () =>
+        StepRunner.RunSqlAsync(context, "checking why replay is paused", logOnlyFailure: true, async () =>
         {
             var limits = await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
             foreach (var (name, primaryLimit) in limits)
@@ -106,7 +106,7 @@ internal sealed class ServerCommands(ServerContext context)
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
         changes.Any(change => change is SlotChange.CreateLogical or SlotChange.AdvanceLogical)
             ? ChangeLogicalSlotsAsync(changes, cancellationToken)
-            : StepRunner.RunAsync(
+            : StepRunner.RunSqlAsync(
                 context,
                 $"changing replication slots ({DescribeChanges(changes)})",
                 logOnlyFailure: changes.All(change => change is SlotChange.Advance),

@@ -76,7 +76,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 isReloadPending = false;
                 return connectionError.Length == 0
                     ? Succeeded(reloaded, pendingRestart: [])
-                    : Failed(reloaded, connectionError);
+                    : SqlFailed(reloaded, connectionError);
             }
 
             if (isReloadPending)
@@ -89,8 +89,11 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             await reporter.BackUpAcceptedFilesAsync();
             return Succeeded(reloaded, await reporter.FindPendingRestartAsync(filePlan.Parameters));
         }
-        catch (Exception e)
-            when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
+        catch (NpgsqlException e)
+        {
+            return SqlFailed(reloaded, SqlErrors.Describe(e));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
         {
             return Failed(reloaded, SqlErrors.Describe(e));
         }
@@ -223,6 +226,17 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
 
     private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pendingRestart) =>
         new(Succeeded: true, reloaded, pendingRestart, Detail: "");
+
+    private ApplyResult SqlFailed(bool reloaded, string detail)
+    {
+        if (!context.Postmaster.IsStopRequested)
+        {
+            return Failed(reloaded, detail);
+        }
+
+        PgLog.StepInterrupted(context.Log, "applying the configuration", detail);
+        return new ApplyResult(Succeeded: false, reloaded, PendingRestart: [], detail) { IsInterrupted = true };
+    }
 
     private ApplyResult Failed(bool reloaded, string detail)
     {

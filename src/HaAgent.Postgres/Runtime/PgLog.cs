@@ -70,6 +70,13 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4008, Level = LogLevel.Warning, Message = "{Step} failed: {Detail}")]
     public static partial void StepFailed(ILogger logger, string step, string detail);
 
+    [LoggerMessage(
+        EventId = 4041,
+        Level = LogLevel.Information,
+        Message = "{Step} was interrupted by the shutdown: {Detail}"
+    )]
+    public static partial void StepInterrupted(ILogger logger, string step, string detail);
+
     [LoggerMessage(EventId = 4009, Level = LogLevel.Information, Message = "{Step} done in {Seconds:0.00} s")]
     public static partial void StepDone(ILogger logger, string step, double seconds);
 

@@ -16,10 +16,26 @@ internal static class StepRunner
     /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
-    public static async Task<StepResult> RunAsync(
+    public static Task<StepResult> RunAsync(
         ServerContext context,
         string step,
         bool logOnlyFailure,
+        Func<Task<string?>> body
+    ) => RunAsync(context, step, logOnlyFailure, needsServer: false, body);
+
+    /// <summary>Runs a step that sends SQL to the local server, and is expected to fail during a shutdown.</summary>
+    public static Task<StepResult> RunSqlAsync(
+        ServerContext context,
+        string step,
+        bool logOnlyFailure,
+        Func<Task<string?>> body
+    ) => RunAsync(context, step, logOnlyFailure, needsServer: true, body);
+
+    private static async Task<StepResult> RunAsync(
+        ServerContext context,
+        string step,
+        bool logOnlyFailure,
+        bool needsServer,
         Func<Task<string?>> body
     )
     {
@@ -34,6 +50,12 @@ internal static class StepRunner
             }
 
             return StepResult.Ok(duration);
+        }
+
+        if (needsServer && context.Postmaster.IsStopRequested)
+        {
+            PgLog.StepInterrupted(context.Log, step, problem);
+            return StepResult.Failed(problem, duration) with { IsInterrupted = true };
         }
 
         PgLog.StepFailed(context.Log, step, problem);

@@ -292,7 +292,10 @@ internal sealed class HousekeepingRunner(
         var previous = loop.Node.State.Server.AppliedConfiguration;
         loop.Node.Apply(new ConfigurationApplyStarted());
         var result = await postgres.ApplyAsync(task.Plan, cancellationToken);
-        HandleResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));
+        HandleResult(
+            task,
+            new StepResult(result.Succeeded, result.Detail, Duration: default) { IsInterrupted = result.IsInterrupted }
+        );
         loop.Node.Apply(
             new ConfigurationApplied(task.Applied, result, view.Settings.ReloadCount, Instant.Now(loop.Clock))
         );
@@ -334,7 +337,11 @@ internal sealed class HousekeepingRunner(
 
     private void HandleResult(HousekeepingTask task, StepResult result)
     {
-        if (!result.Succeeded)
+        if (result.IsInterrupted)
+        {
+            RetryAfter(task, RetryDelay);
+        }
+        else if (!result.Succeeded)
         {
             HandleFailure(task, result.Detail);
         }
