@@ -96,7 +96,9 @@ internal sealed class PrivateServer(ServerContext context, string data)
     /// <param name="binDirectory">Null for the programs that the member uses.</param>
     public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken)
     {
-        await KillAsync();
+        // A killed server leaves the lock file of its socket, and the PID in it may still or again be in use.
+        await RemoveAsync();
+        UnixFileSystem.CreatePrivateDirectories(SocketDirectory);
         File.Delete(LogFile);
         var timeout = $"--timeout={(int)BackupTool.LongTimeout.TotalSeconds}";
         var command = new Command(
