@@ -20,7 +20,7 @@ public sealed record StepResult(bool Succeeded, string Detail, TimeSpan Duration
     /// <summary>Whether the step may still take effect although it has failed.</summary>
     public bool IsOutcomeUnknown { get; init; }
 
-    /// <summary>Whether the step has failed because this agent has shut down the server, which is no fault.</summary>
+    /// <summary>Whether the step failed during or after a shutdown that this agent requested.</summary>
     public bool IsInterrupted { get; init; }
 
     /// <summary>The result of a step that threw an exception. The exception has been logged.</summary>

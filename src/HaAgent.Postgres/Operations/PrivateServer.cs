@@ -96,7 +96,7 @@ internal sealed class PrivateServer(ServerContext context, string data)
     /// <param name="binDirectory">Null for the programs that the member uses.</param>
     public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken)
     {
-        // A killed server leaves the lock file of its socket, and the PID in it may still or again be in use.
+        // A killed server leaves its socket lock file, which prevents a start if its PID is a zombie or was reused.
         await RemoveAsync();
         UnixFileSystem.CreatePrivateDirectories(SocketDirectory);
         File.Delete(LogFile);

@@ -96,8 +96,8 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
         );
         TestArtifacts.RecordMeasurement("log records dropped while the log was blocked", lostLogRecords, "none");
 
-        // This is the managed agent. When the probes first fail, its loop compiles the code for that case, and waits
-        // for a CPU to do so. A loop that blocks would be late repeatedly. The remaining TTL limits a single delay.
+        // When the probes first fail, the HA loop needs extra CPU time, probably for JIT compilation, so one renewal
+        // may be late. A blocking call would delay several. The check of the remaining TTL limits each delay.
         Assert.InRange(delays.CountAbove(1), 0, 1);
         Assert.InRange(delays.Count, minRenewals, long.MaxValue);
         Assert.InRange(remainingTtls.Min(), minRemainingTtl, TimeSpan.FromSeconds(Options.TtlSeconds));

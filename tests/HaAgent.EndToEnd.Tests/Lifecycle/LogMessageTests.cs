@@ -25,7 +25,7 @@ public class LogMessageTests : ClusterTestBase
         var oldLeader = await StartAsync(new ClusterOptions());
         var candidate = Cluster.Nodes.Last(node => node != oldLeader);
 
-        // After a slow initdb, the members that had to wait are rightly reported as down, up to one check later.
+        // During a slow initdb, the other members are reported as down. The message may follow one check later.
         await TestCluster.WaitForCyclesAsync(oldLeader, 3, LongTimeout);
         var bootstrapFindings = Cluster
             .Nodes.SelectMany(node => OutageFindings.SelectMany(id => FindLines(node, $"Finding {id}")))
