@@ -130,6 +130,27 @@ jobs:
           name: test-results-${{ strategy.job-index }}
           path: artifacts/test-results
 
+  simulate:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # MinVer derives the version from git tags.
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+
+      # "test --all" checks the coverage requirements, with the seeds 1 to 1,000.
+      - name: Simulate 5,000 new histories
+        run: |
+          first=$((GITHUB_RUN_NUMBER * 5000))
+          echo "Seeds $first to $((first + 4999)) at commit $GITHUB_SHA" | tee --append "$GITHUB_STEP_SUMMARY"
+          sudo --preserve-env env "PATH=$PATH" ./build.sh sim 5000 --from "$first" --no-coverage
+
   compare:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

@@ -5,8 +5,10 @@ namespace HaAgent.Simulation.Tests;
 /// <summary>How many simulations the tests run. The defaults are those of the quick test tier.</summary>
 internal static class SimulationLimits
 {
+    public const int QuickHistoryCount = 50;
+
     /// <summary>The number of histories, that is, simulated cluster runs with random faults.</summary>
-    public static int HistoryCount { get; } = ReadVariable("HAAGENT_SIM_HISTORIES", 50);
+    public static int HistoryCount { get; } = ReadVariable("HAAGENT_SIM_HISTORIES", QuickHistoryCount);
 
     /// <summary>
     /// The maximum number of seeds for each scenario. It also limits how many histories are run twice to check that

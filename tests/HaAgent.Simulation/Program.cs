@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Running;
 using HaAgent.Simulation.Scenarios;
 
@@ -8,9 +9,9 @@ namespace HaAgent.Simulation;
 internal static class Program
 {
     private const string Usage = """
-        sim COUNT [--from SEED] [--step N] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
+        sim COUNT [--from SEED] [--dcs DCS] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
             Run COUNT random histories.
-            --step         run only every Nth seed
+            --dcs          run only the seeds that draw etcd, consul, kubernetes or zookeeper
             --first        stop at the first violation
             --invariants   fail only on violations of these invariants
             --no-coverage  do not check the coverage requirements
@@ -53,7 +54,15 @@ internal static class Program
 
     private static int RunHistories(string[] args, long count)
     {
-        var batch = new HistoryBatch { SeedStep = GetNumberOption(args, "--step") ?? 1 };
+        var dcs = GetOption(args, "--dcs");
+        var isKnownDcs = Enum.TryParse<SimBackend>(dcs, ignoreCase: true, out var backend) && Enum.IsDefined(backend);
+        if (args.Contains("--dcs") && !isKnownDcs)
+        {
+            Console.Error.WriteLine("--dcs must be etcd, consul, kubernetes or zookeeper");
+            return 2;
+        }
+
+        var batch = new HistoryBatch { Backend = isKnownDcs ? backend : null };
         batch.Run(
             GetNumberOption(args, "--from") ?? 1,
             count,

@@ -22,7 +22,11 @@ internal sealed class SimulatedOperation
         IsSynchronous = seed % 2 == 0;
         Cluster = new(
             new SimWorld((ulong)seed),
-            new() { SyncMode = IsSynchronous ? "on" : "off", HasConsul = seed % 4 >= 2 }
+            new()
+            {
+                SyncMode = IsSynchronous ? "on" : "off",
+                Backend = seed % 4 >= 2 ? SimBackend.Consul : SimBackend.Etcd,
+            }
         );
         Cluster.Postgres.CommitAcknowledged += Commits.Add;
         Cluster.IterationCompleted += (node, status) =>

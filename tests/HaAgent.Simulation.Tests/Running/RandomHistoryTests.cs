@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
 using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Tests.Running;
@@ -53,8 +54,49 @@ public class RandomHistoryTests
         Assert.True(replay.Results.Count > 3 * replay.HistoryCount, $"{replay.Results.Count} agents");
     }
 
+    [Fact]
+    public void DrawsEveryBackendAndFeature_InTheQuickTier()
+    {
+        var seeds = HistoryBatch.EnumerateSeeds(1, backend: null).Take(SimulationLimits.QuickHistoryCount).ToList();
+        var plans = seeds.ConvertAll(ClusterPlan.FromSeed);
+
+        Assert.Equal(Enum.GetValues<SimBackend>(), plans.Select(plan => plan.Backend).Distinct().Order());
+        Assert.Contains(plans, plan => plan is { CrossSite: "remote_only", SyncMode: not "off" });
+        Assert.Contains(seeds, FaultPlan.HasRollbacks);
+        Assert.Contains(seeds, FaultPlan.HasServiceFaults);
+        Assert.Contains(seeds, FaultPlan.HasPermanentFaults);
+    }
+
+    [Fact]
+    public void CombinesEveryBackendWithEveryFeature_InTheFullTier()
+    {
+        foreach (var backend in Enum.GetValues<SimBackend>())
+        {
+            var seeds = HistoryBatch
+                .EnumerateSeeds(1, backend)
+                .TakeWhile(seed => seed <= HistoriesForCoverage)
+                .ToList();
+            var faultGroups = seeds.Select(seed =>
+                (FaultPlan.HasRollbacks(seed), FaultPlan.HasServiceFaults(seed), FaultPlan.HasPermanentFaults(seed))
+            );
+
+            Assert.Equal(8, faultGroups.Distinct().Count());
+            Assert.Empty(ClusterPlan.CrossSiteModes.Except(seeds.Select(seed => ClusterPlan.FromSeed(seed).CrossSite)));
+        }
+    }
+
+    /// <summary>For each backend, a history with a liveness phase. The full tier adds one with rollbacks.</summary>
     public static TheoryData<ulong> RepeatedSeeds =>
-        [ClusterPlan.FirstConsulSeed, 1577, .. new ulong[] { 8, 7 }.Take(SimulationLimits.MaxSeeds)];
+        [
+            .. Enum.GetValues<SimBackend>()
+                .Select(backend => HistoryBatch.EnumerateSeeds(1, backend))
+                .SelectMany(seeds =>
+                    new[] { seeds.First(FaultPlan.HasPermanentFaults), seeds.First(FaultPlan.HasRollbacks) }.Take(
+                        SimulationLimits.MaxSeeds
+                    )
+                )
+                .Distinct(),
+        ];
 
     [Theory]
     [MemberData(nameof(RepeatedSeeds))]

@@ -143,7 +143,10 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
         IsStrict
         && cluster.LeaderNode is { Server.Instance: { IsInRecovery: false, CanServeNewConnections: true } } leader
         && IsHealthy(leader)
-        && !GetConnectedPeers(leader).Any(IsHealthy);
+        && !ReachesPossibleSyncStandby(leader);
+
+    private bool ReachesPossibleSyncStandby(SimNode node) =>
+        GetConnectedPeers(node).Any(peer => IsHealthy(peer) && cluster.Plan.MayBeSynchronous(peer.Name, node.Name));
 
     private bool IsStrict => cluster.Synchronous is { Mode: not "off", IsStrict: true };
 
@@ -163,7 +166,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             return false;
         }
 
-        if ((IsStrict && !GetConnectedPeers(node).Any(IsHealthy)) || NeedsWalFromFaultyDisks(node))
+        if ((IsStrict && !ReachesPossibleSyncStandby(node)) || NeedsWalFromFaultyDisks(node))
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Model.Cluster;
@@ -17,8 +18,16 @@ internal sealed record ClusterPlan
     /// <summary>The name of the slot that <see cref="HasLogicalSlot"/> configures.</summary>
     public const string LogicalSlot = "reports";
 
-    /// <summary>Every fifth history from this seed on has <see cref="HasConsul"/>.</summary>
-    public const ulong FirstConsulSeed = 45;
+    /// <summary>The values of <c>synchronous_cross_site</c>.</summary>
+    public static readonly ImmutableArray<string> CrossSiteModes =
+    [
+        "any",
+        "prefer_local",
+        "prefer_remote",
+        "balanced",
+        "local_only",
+        "remote_only",
+    ];
 
     public int ServerCount { get; init; } = 3;
     public int EtcdMemberCount { get; init; } = 3;
@@ -34,14 +43,10 @@ internal sealed record ClusterPlan
     /// </summary>
     public bool HasDedicatedEtcdHosts { get; init; } = true;
 
-    /// <summary>If true, the agents use Consul, and the etcd members act as its servers.</summary>
-    public bool HasConsul { get; init; }
-
-    /// <summary>Whether the agents use Kubernetes, as in every fifteenth history from seed 46 on.</summary>
-    public bool HasKubernetes { get; init; }
-
-    /// <summary>Whether the agents use ZooKeeper, as in every fifteenth history from seed 1007 on.</summary>
-    public bool HasZooKeeper { get; init; }
+    public SimBackend Backend { get; init; }
+    public bool HasConsul => Backend == SimBackend.Consul;
+    public bool HasKubernetes => Backend == SimBackend.Kubernetes;
+    public bool HasZooKeeper => Backend == SimBackend.ZooKeeper;
 
     /// <summary>If set, the members alternate between two sites, and this is <c>synchronous_cross_site</c>.</summary>
     public string? CrossSite { get; init; }
@@ -145,17 +150,13 @@ internal sealed record ClusterPlan
         // Separate random streams keep these draws from changing the other settings of a seed.
         var sync = SimRandom.Create(seed, "sync");
         var slots = SimRandom.Create(seed, "slots");
-        var hasConsul = seed >= FirstConsulSeed && seed % 5 == 0;
-        var hasKubernetes = seed > FirstConsulSeed && seed % 15 == 1;
-        var hasZooKeeper = seed > 1000 && seed % 15 == 2;
-        var hasEtcd = !hasConsul && !hasKubernetes && !hasZooKeeper;
+        var sites = SimRandom.Create(seed, "sites");
+        var backend = PickBackend(SimRandom.Create(seed, "backend"));
+        var hasEtcd = backend == SimBackend.Etcd;
         var plan = new ClusterPlan
         {
-            HasZooKeeper = hasZooKeeper,
-            CrossSite =
-                seed > 1000 && seed % 4 == 0
-                    ? SimRandom.Create(seed, "sites").Pick(["prefer_local", "prefer_remote", "balanced"])
-                    : null,
+            Backend = backend,
+            CrossSite = sites.NextBool(0.3) ? sites.Pick(CrossSiteModes) : null,
             HasPhysicalSlot = slots.NextBool(0.3),
             HasLogicalSlot = slots.NextBool(0.3),
             SyncMode = sync.Pick(["off", "off", "on", "quorum"]),
@@ -176,8 +177,6 @@ internal sealed record ClusterPlan
             PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
             HasOldEtcd = random.NextBool(0.25) && hasEtcd,
-            HasKubernetes = hasKubernetes,
-            HasConsul = hasConsul,
             ConsulConsistency = SimRandom.Create(seed, "consistency").Pick(Enum.GetValues<ConsulConsistency>()),
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
@@ -194,6 +193,18 @@ internal sealed record ClusterPlan
             Ttl = 5,
             LoopWait = 1,
             RetryTimeout = 2,
+        };
+
+    /// <summary>Returns the site of a member, or null if the cluster has no sites.</summary>
+    public string? GetSite(string member) => CrossSite is null ? null : $"site{member[^1] % 2}";
+
+    /// <summary>Returns whether <see cref="CrossSite"/> allows a member to be a synchronous standby.</summary>
+    public bool MayBeSynchronous(string standby, string primary) =>
+        CrossSite switch
+        {
+            "local_only" => GetSite(standby) == GetSite(primary),
+            "remote_only" => GetSite(standby) != GetSite(primary),
+            _ => true,
         };
 
     /// <summary>Builds the JSON value of the <c>/config</c> key.</summary>
@@ -218,6 +229,15 @@ internal sealed record ClusterPlan
         );
         return json.ReplaceLineEndings("");
     }
+
+    private static SimBackend PickBackend(SimRandom random) =>
+        random.NextDouble() switch
+        {
+            < 0.2 => SimBackend.Consul,
+            < 0.3 => SimBackend.Kubernetes,
+            < 0.4 => SimBackend.ZooKeeper,
+            _ => SimBackend.Etcd,
+        };
 
     private static string ToJson(bool value) => value ? "true" : "false";
 

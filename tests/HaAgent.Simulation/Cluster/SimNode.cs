@@ -52,7 +52,7 @@ internal sealed class SimNode
             )
             {
                 WalKey = $"key-{host}",
-                Site = cluster.Plan.CrossSite is null ? null : $"site{host.Name[^1] % 2}",
+                Site = cluster.Plan.GetSite(host.Name),
             },
             Etcd = cluster.Plan.RealEtcd is { } real ? new() { ["hosts"] = real.Hosts } : BuildEtcdSection(cluster),
             Consul = cluster.Consul,

@@ -21,28 +21,25 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
 
     public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All, .. ServiceFaults.All];
 
-    /// <summary>
-    /// Returns true if the seed's history includes rollback faults: seeds 7, 11, 15 and so on. <c>eng/mutants.txt</c>
-    /// uses these seeds only for mutants that need a rollback.
-    /// </summary>
-    public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
+    /// <summary>Returns true if the seed's history includes rollback faults.</summary>
+    public static bool HasRollbacks(ulong seed) => SimRandom.Create(seed, "has rollbacks").NextBool(0.25);
 
-    /// <summary>Returns true if the seed's history includes service faults: seeds 5, 9, 13 and so on.</summary>
-    public static bool HasServiceFaults(ulong seed) => seed > 1 && seed % 4 == 1 && !ServiceFaults.All.IsEmpty;
+    /// <summary>Returns true if the seed's history includes service faults.</summary>
+    public static bool HasServiceFaults(ulong seed) => SimRandom.Create(seed, "has service faults").NextBool(0.3);
 
     /// <summary>Returns true if the seed's history continues with maintenance and permanent faults.</summary>
-    public static bool HasPermanentFaults(ulong seed) => seed % 2 == 0;
+    public static bool HasPermanentFaults(ulong seed) => SimRandom.Create(seed, "has permanent faults").NextBool(0.5);
 
     public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
         var plan = PlanOrdinaryFaults(seed, from, to);
-        if (HasRollbacks(seed))
+        if (HasServiceFaults(seed))
         {
-            return plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to);
+            plan = plan.WithFaults(ServiceFaults.All, SimRandom.Create(seed, "service faults"), from, to);
         }
 
-        return HasServiceFaults(seed)
-            ? plan.WithFaults(ServiceFaults.All, SimRandom.Create(seed, "service faults"), from, to)
+        return HasRollbacks(seed)
+            ? plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to)
             : plan;
     }
 
@@ -93,17 +90,6 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
             )
         );
 
-    private static FaultKind PickKind(ImmutableArray<FaultKind> kinds, SimRandom random)
-    {
-        var remainingWeight = random.NextInt(kinds.Sum(kind => kind.Weight));
-        foreach (var kind in kinds)
-        {
-            if ((remainingWeight -= kind.Weight) < 0)
-            {
-                return kind;
-            }
-        }
-
-        throw new InvalidOperationException("The random value exceeds the sum of the weights.");
-    }
+    private static FaultKind PickKind(ImmutableArray<FaultKind> kinds, SimRandom random) =>
+        random.PickByName(kinds, kind => (kind.Name, kind.Weight));
 }

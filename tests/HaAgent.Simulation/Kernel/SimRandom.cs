@@ -52,6 +52,22 @@ internal sealed class SimRandom(ulong seed)
 
     public T Pick<T>(IReadOnlyList<T> items) => items[NextInt(items.Count)];
 
+    /// <summary>Picks an item with a probability that is proportional to its weight.</summary>
+    /// <remarks>
+    /// Each unit of weight draws a number that depends on the item's name, and the highest number wins (rendezvous
+    /// hashing). An item that is added to the list therefore changes only those picks that it wins.
+    /// </remarks>
+    public T PickByName<T>(IEnumerable<T> items, Func<T, (string Name, int Weight)> describe)
+    {
+        var draw = Next();
+        return items.MaxBy(item =>
+        {
+            var (name, weight) = describe(item);
+            var random = Create(draw, name);
+            return Enumerable.Range(0, weight).Select(_ => random.Next()).DefaultIfEmpty().Max();
+        })!;
+    }
+
     public void Shuffle<T>(IList<T> list)
     {
         for (var i = list.Count - 1; i > 0; i--)

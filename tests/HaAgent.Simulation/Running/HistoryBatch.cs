@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Running;
@@ -66,8 +67,8 @@ internal sealed class HistoryBatch
     public void WriteTraces(string path) =>
         File.WriteAllLines(path, _traces.Select(trace => $"{trace.Key} {trace.Value}"));
 
-    /// <summary>The difference between one seed and the next.</summary>
-    public ulong SeedStep { get; init; } = 1;
+    /// <summary>If set, seeds that draw another DCS are skipped and do not count.</summary>
+    public SimBackend? Backend { get; init; }
 
     /// <summary>Called before each history, on its thread. The returned action is called after that history.</summary>
     public Func<SimHistoryRun, Action?>? Observer { get; init; }
@@ -85,9 +86,10 @@ internal sealed class HistoryBatch
     {
         var stopwatch = Stopwatch.StartNew();
         _next = -1;
+        var seeds = EnumerateSeeds(firstSeed, Backend).Take(checked((int)count)).ToArray();
         var workers = Enumerable
             .Range(0, threads)
-            .Select(_ => new Thread(() => RunWorker(firstSeed, count, stopAtFirst, invariants), StackSizeBytes))
+            .Select(_ => new Thread(() => RunWorker(seeds, stopAtFirst, invariants), StackSizeBytes))
             .ToArray();
         foreach (var worker in workers)
         {
@@ -102,13 +104,19 @@ internal sealed class HistoryBatch
         Elapsed = stopwatch.Elapsed;
     }
 
-    private void RunWorker(ulong firstSeed, long count, bool stopAtFirst, IReadOnlyCollection<string>? invariants)
+    /// <summary>Returns the unbounded sequence of seeds that draw the backend, or of all seeds if it is null.</summary>
+    public static IEnumerable<ulong> EnumerateSeeds(ulong firstSeed, SimBackend? backend) =>
+        Enumerable
+            .InfiniteSequence(firstSeed, step: 1UL)
+            .Where(seed => backend is null || ClusterPlan.FromSeed(seed).Backend == backend);
+
+    private void RunWorker(ulong[] seeds, bool stopAtFirst, IReadOnlyCollection<string>? invariants)
     {
-        while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
+        while (Interlocked.Increment(ref _next) is var i && i < seeds.Length && !(stopAtFirst && !_failed.IsEmpty))
         {
             var trace = new DecisionTrace();
             Action? onCompleted = null;
-            var (result, history) = HistoryResult.Run(firstSeed + ((ulong)i * SeedStep), prepared =>
+            var (result, history) = HistoryResult.Run(seeds[i], prepared =>
             {
                 prepared.Cluster.IterationCompleted += (node, status) =>
                     trace.Add(prepared.World.Time.Now, node.Name, status);

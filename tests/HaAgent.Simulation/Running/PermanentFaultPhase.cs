@@ -81,7 +81,7 @@ internal sealed class PermanentFaultPhase(FaultContext context, WriteRecoveryChe
 
     private void Inject(ImmutableArray<PermanentFault> faults, SimNode node)
     {
-        var fault = context.Random.Pick(faults);
+        var fault = context.Random.PickByName(faults, candidate => (candidate.Name, Weight: 1));
         context.World.Log.Write("FAULT", $"permanent: {fault.Name}: {node}");
         context.World.Count(fault.CoverageCounter);
         checker.OnFault();
