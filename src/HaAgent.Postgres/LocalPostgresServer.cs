@@ -428,6 +428,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _replayConflicts.TerminateBlockersAsync(cancellationToken));
 
+    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken) =>
+        RunJobAsync(() => _replayConflicts.EndDelayAsync(cancellationToken));
+
     /// <summary>Ends the TCP sessions of other programs, if the server is in recovery.</summary>
     public Task<StepResult> DisconnectStandbyClientsAsync() => Task.Run(_commands.DisconnectStandbyClientsAsync);
 

@@ -19,6 +19,7 @@ public sealed partial record NodeState
             JobSpec.StartReplica => ApplyStartResult(asPrimary: false, ended.Result, ended.At),
             JobSpec.PrePromote or JobSpec.ReceiveRemainingWal or JobSpec.CheckPromotion or JobSpec.Promote =>
                 ApplyPromotionJobResult(ended),
+            JobSpec.ReplayWal replay => ApplyReplayResult(replay.Target, ended),
             JobSpec.CheckDivergence or JobSpec.Rewind or JobSpec.Discard => ApplyRepairJobResult(ended),
             JobSpec.StopForHandover stop when ended.Result is JobResult.ShutDown => this with
             {

@@ -26,7 +26,7 @@ public sealed partial record NodeState
 
         // The other jobs have their own timeouts.
         var waitsForServer = view.Job is { } job
-            ? job.Spec is JobSpec.Promote or JobSpec.StartReplica
+            ? job.Spec is JobSpec.ReplayWal or JobSpec.Promote or JobSpec.StartReplica
             : !view.IsDcsUnavailable();
         return PromotionProgress.WithPendingPromotion(
             view.At,
@@ -54,6 +54,27 @@ public sealed partial record NodeState
             Promotion = PromotionProgress.HasStalled ? Promotion.WithStep(PromotionStep.Failed) : Promotion,
             PromotionProgress = PromotionProgress.WithStall(),
         };
+
+    private NodeState ApplyReplayResult(WalPosition target, JobEnded ended)
+    {
+        // The job may have overridden recovery_min_apply_delay, which must apply again if no promotion follows.
+        var state = this with
+        {
+            Promotion = Promotion.WithReplayTarget(target.Lsn),
+            Server = Server.WithConfigurationPossiblyStale(),
+        };
+        if (ended.Result is not JobResult.Aborted)
+        {
+            return state;
+        }
+
+        // The recorded position keeps this node from being elected again with the WAL that is left.
+        return state with
+        {
+            Promotion = state.Promotion.WithStep(PromotionStep.ReplayFailed),
+            Data = Data.WithReportedPosition(target, ended.At),
+        };
+    }
 
     private NodeState RecordPromotionFailure(PromotionStep step, bool hasTimedOut) =>
         PromotionProgress.IsInterrupted

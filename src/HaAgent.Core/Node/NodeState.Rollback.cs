@@ -244,11 +244,12 @@ public sealed partial record NodeState
     {
         if (view.Sql() is { } sql)
         {
-            var durable = sql.InRecovery ? sql.Replayed : sql.Flushed;
-            return data.WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable, view.At);
+            return data.WithProbe(sql, view.At);
         }
 
-        if (view.IsRunning() || view.Job is not null || directory.WalEnd is not { } end)
+        // The end of the WAL files does not show damage before it.
+        var isIdle = !view.IsRunning() && view.Job is null;
+        if (!isIdle || data.Damage is not null || directory.WalEnd is not { } end)
         {
             return data;
         }

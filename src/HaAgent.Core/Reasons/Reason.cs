@@ -248,6 +248,10 @@ public enum ReasonId
     SyncStateUnproven,
     StillReceivingWal,
     NewerHistoryKept,
+    ReplayingBeforePromotion,
+    ReplayCanceled,
+    WalDamaged,
+    FetchingDamagedWal,
 
     // Rollback of the DCS
     ReclaimingLock,

@@ -18,7 +18,14 @@ internal static class WriteGateReasonText
                 $"starting as a standby, to be promoted to a new timeline, because {facts.Text}",
             (ReasonId.DataBehind, var facts) =>
                 $"refusing to become primary: the local WAL ends at {facts.LocalLsn} on timeline {facts.LocalTimeline}, but this node "
-                    + $"had reached {facts.OtherLsn} on timeline {facts.OtherTimeline}, so its data was restored or reverted",
+                    + $"had reached {facts.OtherLsn} on timeline {facts.OtherTimeline}, so its data was restored or reverted, or its WAL is damaged",
+            (ReasonId.ReplayingBeforePromotion, var facts) =>
+                $"replaying the WAL from {facts.LocalLsn} to {facts.OtherLsn} before becoming primary",
+            (ReasonId.ReplayCanceled, _) => "no longer waiting for replay, because the promotion cannot continue",
+            (ReasonId.WalDamaged, var facts) =>
+                $"refusing to become primary: the local WAL is damaged at {facts.LocalLsn}, and this node had received WAL up to {facts.OtherLsn}",
+            (ReasonId.FetchingDamagedWal, var facts) =>
+                $"restarting PostgreSQL to fetch the damaged WAL at {facts.LocalLsn} again from {facts.Node}",
             (ReasonId.DataUnverified, _) =>
                 "refusing to become primary: /sync names this node, but its data directory may have been replaced "
                     + "after /sync was written, and has not caught up with a primary",

@@ -172,6 +172,11 @@ internal static class ConditionText
                 $"the WAL ends at {facts.LocalLsn} on timeline {facts.LocalTimeline}",
                 $"at least {facts.OtherLsn} on timeline {facts.OtherTimeline}, which this member had reached"
             ),
+            (ReasonId.WalDamaged, var facts) => (
+                "local WAL",
+                $"damaged at {facts.LocalLsn}",
+                $"intact up to {facts.OtherLsn}, which this member had received"
+            ),
             (ReasonId.DataUnverified, _) => (
                 "data directory",
                 "may have been replaced since /sync listed this member",

@@ -158,6 +158,7 @@ internal static class Waits
             or LagTooLarge
             or TimelineBehind
             or DataBehind
+            or WalDamaged
             or DataUnverified
             or NewerTimelineKnown
             or PeerHasMoreWal => MissingCommits,

@@ -41,6 +41,12 @@ public interface IServerReplication : IServerProbe
     Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken);
 
     /// <summary>
+    /// Lets a standby replay all its WAL before a promotion: ends any pause, and overrides
+    /// <c>recovery_min_apply_delay</c> until the next <see cref="ApplyAsync"/> or start.
+    /// </summary>
+    Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken);
+
+    /// <summary>
     /// Makes a standby look for WAL now, in <c>pg_wal</c> and on its upstream server, instead of after
     /// <c>wal_retrieve_retry_interval</c>.
     /// </summary>

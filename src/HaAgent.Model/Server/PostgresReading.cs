@@ -178,7 +178,7 @@ public abstract record SqlReading
         /// </summary>
         public Timeline Timeline { get; init; }
 
-        /// <summary>The flush LSN of a primary; unknown on a standby.</summary>
+        /// <summary>The flush LSN of a primary, or of a standby's WAL receiver if one has run.</summary>
         public Lsn Flushed { get; init; }
 
         /// <summary>
@@ -199,8 +199,24 @@ public abstract record SqlReading
         /// </summary>
         public bool IsReplayingLocalWal { get; init; }
 
+        /// <summary>Whether a standby has found no usable WAL, and waits <c>wal_retrieve_retry_interval</c>.</summary>
+        public bool IsWaitingToRetry { get; init; }
+
         /// <summary>Whether a standby has received WAL that it has not replayed yet.</summary>
         public bool HasMoreToReplay => InRecovery && Received > Replayed;
+
+        /// <summary>
+        /// What <c>pg_wal</c> holds at <see cref="Replayed"/>. Null unless replay has stood still since the previous
+        /// probe and the files have been read.
+        /// </summary>
+        public NextWalRecord? NextRecord { get; init; }
+
+        /// <summary>Whether a standby cannot replay the WAL that it has received, because the files are bad.</summary>
+        public bool HasDamagedWal => NextRecord is { IsValid: false } next && next.End < Received;
+
+        /// <summary>Returns whether a standby has replayed every complete WAL record before an LSN.</summary>
+        public bool HasReplayedTo(Lsn lsn) =>
+            Replayed >= lsn || (NextRecord is { IsValid: false } next && next.End >= lsn);
 
         public ReplicationState ReplicationState { get; init; }
         public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
@@ -261,6 +277,14 @@ public abstract record SqlReading
         public WalPosition WalPosition => new(Timeline, Position);
     }
 }
+
+/// <summary>The WAL record that a standby has to replay next, as found on its disk.</summary>
+/// <param name="IsValid">Whether the record is complete and has a correct checksum.</param>
+/// <param name="End">
+/// The end of a valid record, or the start of the first missing page of an incomplete one. If the record is absent or
+/// corrupt, the replay LSN.
+/// </param>
+public sealed record NextWalRecord(bool IsValid, Lsn End);
 
 /// <summary>The column <c>pg_stat_replication.state</c>.</summary>
 public enum WalSenderState

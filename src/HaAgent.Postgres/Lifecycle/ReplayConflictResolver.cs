@@ -1,4 +1,5 @@
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
 
@@ -53,5 +54,24 @@ internal sealed class ReplayConflictResolver(ServerContext context, ServerMonito
             }
 
             return null;
+        });
+
+    /// <inheritdoc cref="IServerReplication.EndReplayDelayAsync"/>
+    public Task<StepResult> EndDelayAsync(CancellationToken cancellationToken) =>
+        StepRunner.RunSqlAsync(context, "ending the delay of replay", logOnlyFailure: true, async () =>
+        {
+            await QueryAsync(PostgresQueries.ResumeReplay);
+            if (await QueryAsync("SHOW recovery_min_apply_delay") is [["0"]])
+            {
+                return null;
+            }
+
+            // This file overrides all others, and the agent removes its recovery settings whenever it writes those.
+            var path = PostgresConfFile.GetAutoConfPath(context.DataDirectory);
+            await File.AppendAllTextAsync(path, "\nrecovery_min_apply_delay = '0'\n", cancellationToken);
+            return await context.PgCtl.ReloadAsync() ? null : "PostgreSQL is not running";
+
+            Task<List<object?[]>> QueryAsync(string query) =>
+                context.Sessions.RunAsync(session => session.QueryAsync(query), QueryTimeout, cancellationToken);
         });
 }

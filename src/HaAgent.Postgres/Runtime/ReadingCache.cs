@@ -89,6 +89,8 @@ internal sealed class ReadingCache
                 Replayed = Lsn.Unknown,
                 LatestEnd = Lsn.Unknown,
                 ReplayedAt = null,
+                NextRecord = null,
+                IsWaitingToRetry = false,
                 WalSenders = [],
                 Slots = [],
             },

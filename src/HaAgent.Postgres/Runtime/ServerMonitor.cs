@@ -27,6 +27,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private readonly ServerContext _context;
     private readonly ChildCrashDetector _childCrashes;
     private readonly DataDirectoryReader _reader;
+    private readonly NextRecordReader _nextRecord;
     private readonly PostgresProbe _heartbeatProbe;
     private readonly PostgresProbe _onDemandProbe;
     private readonly ProbeRateLimiter _rateLimiter = new();
@@ -44,6 +45,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         _context = context;
         _childCrashes = new ChildCrashDetector(context, PollAfterChildCrashAsync);
         _reader = new DataDirectoryReader(context.Options, context.CreationMarker, context.RewindMarker);
+        _nextRecord = new NextRecordReader(context.DataDirectory, context.Clock);
         var loginFailures = new LoginFailureReporter(
             detail => PgLog.LoginRefused(context.Log, GetUserName(context.Configuration.Local.Superuser), detail),
             context.Clock
@@ -238,9 +240,12 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         var deadline = _context.Now + timeout;
         var result = await probe.ProbeAsync(_pidFile, server, deadline);
-        return result.Reading is SqlReading.Unknown && _childCrashes.HasCrashed(server)
-            ? await probe.ProbeAsync(_pidFile, server, deadline)
-            : result;
+        if (result.Reading is SqlReading.Unknown && _childCrashes.HasCrashed(server))
+        {
+            result = await probe.ProbeAsync(_pidFile, server, deadline);
+        }
+
+        return (await _nextRecord.AddToAsync(result.Reading), result.Version);
     }
 
     /// <summary>Starts a poll, or returns the running one.</summary>

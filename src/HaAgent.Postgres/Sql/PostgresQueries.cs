@@ -76,15 +76,13 @@ internal static class PostgresQueries
     /// <remarks>
     /// <c>in_recovery</c> is evaluated once, and guards the functions that work only on a primary or only on a standby.
     /// A primary's timeline is taken from the name of its current WAL segment. All columns have built-in types, so
-    /// Npgsql need not load types. The flag after the slots is true while a standby may still have local WAL to replay.
-    /// That phase is over once the standby requests streaming or waits to retry, because both happen only at the end of
-    /// its local WAL. If a role or a database has its own <c>synchronous_commit</c>, the server's value is taken from
-    /// the configuration files. The agent's own replication connections are not reported as WAL senders.
+    /// Npgsql need not load types. If a role or a database has its own <c>synchronous_commit</c>, the server's value is
+    /// taken from the configuration files. The agent's own replication connections are not reported as WAL senders.
     /// </remarks>
     public const string Probe = $"""
         SELECT r.in_recovery,
                CASE WHEN NOT r.in_recovery THEN substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) END,
-               CASE WHEN NOT r.in_recovery THEN pg_current_wal_flush_lsn()::text END,
+               CASE WHEN r.in_recovery THEN pg_last_wal_receive_lsn() ELSE pg_current_wal_flush_lsn() END::text,
                w.received_tli,
                c.timeline_id,
                m.min_recovery_end_timeline,
@@ -114,9 +112,8 @@ internal static class PostgresQueries
                            AND current_setting('sync_replication_slots', true) = 'on',
                        r.in_recovery AND to_json(s)->>'synced' = 'true'))::text
                   FROM pg_replication_slots s WHERE NOT temporary),
-               r.in_recovery AND pg_last_wal_receive_lsn() IS NULL
-                   AND (SELECT wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')
-                        FROM pg_stat_activity WHERE backend_type = 'startup') IS NOT TRUE,
+               CASE WHEN r.in_recovery
+                    THEN (SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup') END,
                CASE WHEN NOT r.in_recovery THEN checkpointer.pid END,
                (w.status = 'streaming' AND now() - w.last_msg_receipt_time
                    > NULLIF(current_setting('wal_receiver_timeout'), '0')::interval) IS TRUE,

@@ -10,6 +10,8 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>Parses the result row of <see cref="PostgresQueries.Probe"/>, the query for the server's status.</summary>
 internal static class ProbeRow
 {
+    private const string RetryWaitEvent = "RecoveryRetrieveRetryInterval";
+
     /// <summary>Parses the row, in which SQL NULL is null.</summary>
     /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
     public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(object?[] row, Instant queriedAt)
@@ -32,7 +34,8 @@ internal static class ProbeRow
             LatestEnd = ReadLsn(row, ProbeColumn.LatestEndLsn),
             ReplayedAt = ReadTimestamp(row, ProbeColumn.ReplayTimestamp),
             ReplayPaused = (bool)row[ProbeColumn.IsReplayPaused]!,
-            IsReplayingLocalWal = (bool)row[ProbeColumn.IsReplayingLocalWal]!,
+            IsReplayingLocalWal = inRecovery && !HasReachedEndOfLocalWal(row),
+            IsWaitingToRetry = row[ProbeColumn.StartupWaitEvent] is RetryWaitEvent,
             ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : ReplicationState.None,
             IsWalReceiverHung = (bool)row[ProbeColumn.IsWalReceiverHung]!,
             ReplayBlocker = (string?)row[ProbeColumn.ReplayBlocker],
@@ -48,6 +51,11 @@ internal static class ProbeRow
         };
         return (reading, (int)row[ProbeColumn.ServerVersion]!, receivedTimeline.IsKnown);
     }
+
+    /// <summary>A standby requests streaming, or waits to retry, only at the end of its local WAL.</summary>
+    private static bool HasReachedEndOfLocalWal(object?[] row) =>
+        row[ProbeColumn.FlushLsn] is not null
+        || row[ProbeColumn.StartupWaitEvent] is RetryWaitEvent or "RecoveryWalStream";
 
     private static Timeline GetStandbyTimeline(object?[] row, Timeline received, Timeline checkpoint) =>
         received.IsKnown ? received : Timeline.Max(checkpoint, ReadTimeline(row, ProbeColumn.MinRecoveryTimeline));
@@ -180,7 +188,7 @@ internal static class ProbeRow
         public const int IsCheckpointerIdle = 17;
         public const int WalSendersJson = 18;
         public const int SlotsJson = 19;
-        public const int IsReplayingLocalWal = 20;
+        public const int StartupWaitEvent = 20;
         public const int CheckpointerPid = 21;
         public const int IsWalReceiverHung = 22;
         public const int ReplayBlocker = 23;

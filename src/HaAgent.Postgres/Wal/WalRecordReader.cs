@@ -89,6 +89,33 @@ internal sealed class WalRecordReader(WalPageReader wal)
             : null;
     }
 
+    /// <summary>
+    /// Returns the start of the first missing page of the record at an LSN, or null unless a record begins there whose
+    /// remaining pages are missing.
+    /// </summary>
+    public Lsn? FindMissingPage(Lsn position)
+    {
+        if (GetPage(position.Value) is not { } page)
+        {
+            return null;
+        }
+
+        var data = page.SliceFrom(Math.Max(position.Value, page.DataStart));
+        var remaining = BinaryPrimitives.ReadUInt32LittleEndian(data) - (long)data.Length;
+        while (remaining > 0)
+        {
+            if (GetPage(page.End) is not { } next || next.ContinuedLength != remaining)
+            {
+                return new Lsn(page.End);
+            }
+
+            page = next;
+            remaining -= page.SliceFrom(page.DataStart).Length;
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the bytes of a record and the LSN after them, or null if a page of it is missing.</summary>
     private (byte[] Record, ulong End)? ReadBytes(WalPage page, ulong position, uint length)
     {

@@ -164,6 +164,8 @@ internal sealed class JobRunner(
                     : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
             case JobSpec.StartReplica start:
                 return await Data.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
+            case JobSpec.ReplayWal replay:
+                return await new WalReplay(postgres, loop.Clock).RunAsync(replay.Target.Lsn, cancellationToken);
             case JobSpec.PrePromote script:
                 SetPhase("pre_promote");
                 return JobResult.From(

@@ -117,7 +117,7 @@ internal static partial class MemberRecordTask
 
     private static bool ShouldPublishPositions(NodeView view, PostgresState state) =>
         state is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting
-        && view.Job is null or { Spec: JobSpec.Promote or JobSpec.CheckDivergence };
+        && view.Job is null or { Spec: JobSpec.ReplayWal or JobSpec.Promote or JobSpec.CheckDivergence };
 
     private static MemberRecordFields WithPositions(MemberRecordFields fields, SqlReading.Answered sql) =>
         fields with

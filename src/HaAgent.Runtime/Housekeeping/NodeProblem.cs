@@ -329,6 +329,16 @@ internal static class NodeProblem
             return WithError(failed, failure.Detail).ForRole(!view.HasOtherLeader());
         }
 
+        if (view.State.Data.Damage is { } damage)
+        {
+            return ReplicationStalled.Warning(
+                $"the local WAL is damaged at {damage.Lsn}",
+                evidence: null,
+                "Check the disks. If the agent cannot fetch that WAL again, rebuild this member.",
+                commands.Reinit(fromLeader: false)
+            );
+        }
+
         if (IncompleteRecord.FindAwaited(view) is { } record)
         {
             var cause = $"PostgreSQL cannot stream until it is restarted to skip an incomplete WAL record at {record}";

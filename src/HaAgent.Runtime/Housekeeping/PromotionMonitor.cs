@@ -31,7 +31,10 @@ internal sealed partial class PromotionMonitor(IServerProbe postgres, LoopServic
             _isSampling = true;
 
             // At other times, the startup process only polls for WAL, which is activity but no progress.
-            var isRecovering = view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobPhase.PromotionIssued };
+            var isReplayingRecord =
+                view.Job is { Spec: JobSpec.ReplayWal } && view.Sql() is { NextRecord.IsValid: true };
+            var isRecovering =
+                isReplayingRecord || view.Job is { Spec: JobSpec.StartReplica } or { Phase: JobPhase.PromotionIssued };
             loop.Background.RunWithFaultBarrier("the check of the promotion", () => SampleAsync(isRecovering));
         }
     }

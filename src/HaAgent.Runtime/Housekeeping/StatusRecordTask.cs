@@ -76,6 +76,11 @@ internal static class StatusRecordTask
     )
     {
         var flushed = new Dictionary<string, Lsn>(previous, StringComparer.Ordinal);
+        if (sql.InRecovery)
+        {
+            return flushed;
+        }
+
         RecordIfHigher(view.Self.Value, sql.Flushed);
         foreach (
             var name in cluster.Members.Where(member => member.Name != view.Self).Select(member => member.Name.Value)

@@ -57,6 +57,9 @@ internal sealed class SimDirectory
     /// <summary>The end of the written WAL. The unflushed part survives a process crash but not a power loss.</summary>
     public Lsn Written { get; set; }
 
+    /// <summary>The start of a damaged record in a standby's WAL, at which recovery ends; null if none.</summary>
+    public Lsn? DamagedAt { get; set; }
+
     public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.TimelineId, Written);
 
     /// <summary>
@@ -127,7 +130,7 @@ internal sealed class SimDirectory
 
     public bool Contains(CommitAck ack) =>
         Branch is { } branch
-        && (branch.Includes(ack.Branch, ack.Lsn, Written) || branch.UpgradedFrom?.Contains(ack) == true);
+        && (branch.Includes(ack.Branch, ack.Lsn, DamagedAt ?? Written) || branch.UpgradedFrom?.Contains(ack) == true);
 
     /// <summary>Makes this a primary that has written only a shutdown checkpoint on a new branch.</summary>
     public void Initialize(string systemIdentifier, WalBranch branch, Lsn checkpoint)
@@ -164,6 +167,17 @@ internal sealed class SimDirectory
         }
     }
 
+    /// <summary>Makes a damaged record the end of the WAL, as a restart or a promotion does.</summary>
+    public void DropDamagedWal()
+    {
+        if (DamagedAt is { } end && end < Written)
+        {
+            (Branch, Written, Flushed) = (Branch!.FindBranchAt(end), end, end);
+        }
+
+        DamagedAt = null;
+    }
+
     public void Clear()
     {
         WasReplaced |= Branch is not null;
@@ -173,6 +187,7 @@ internal sealed class SimDirectory
         _state = ControlState.StartingUp;
         Checkpoint = null;
         MinimumRecoveryEnd = null;
+        DamagedAt = null;
         HasStandbySignal = HasBackupLabel = HasPromoteFile = IsPartiallyRewound = false;
         Branch = null;
         Flushed = Written = OldestLsn = Lsn.Unknown;

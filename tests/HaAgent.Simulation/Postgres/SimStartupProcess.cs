@@ -114,6 +114,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             return;
         }
 
+        Directory.DropDamagedWal();
         if (Directory.HasStandbySignal && WaitsForRestoreCommand)
         {
             instance.Schedule(HangCheckInterval, Recover);
@@ -240,6 +241,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             return;
         }
 
+        Directory.DropDamagedWal();
         var end = Directory.Written;
         var highest =
             Server.Environment.Archive?.HighestTimeline is { } archived && archived > Directory.HighestKnownTimeline

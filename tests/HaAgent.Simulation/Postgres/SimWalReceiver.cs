@@ -1,3 +1,4 @@
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Simulation.Kernel;
 
@@ -83,6 +84,28 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     /// <summary>Hangs the walreceiver until it is killed. Returns false if there is no such process.</summary>
     public bool TryHang() => IsHung = _stream is not null;
+
+    /// <summary>Damages the next record to be replayed. Returns false if no such record has been flushed.</summary>
+    public bool TryDamageWal()
+    {
+        if (!_isRunning || Directory.HasPromoteFile || Replayed >= Lsn.Min(Received, Directory.Flushed))
+        {
+            return false;
+        }
+
+        Server.Log($"the WAL is damaged at {Replayed}");
+        Directory.DamagedAt = Replayed;
+        Directory.IsReverted = Directory.WasReplaced = true;
+        return true;
+    }
+
+    /// <summary>Returns what the agent finds at the replay LSN once replay can go no further; otherwise null.</summary>
+    /// <remarks>While replay is paused, damage is taken to lie in a later record, so it stays unnoticed.</remarks>
+    public NextWalRecord? ReadNextRecord()
+    {
+        var isAtEnd = Directory.DamagedAt is not null || (!IsStreaming && Replayed >= Directory.Written);
+        return isAtEnd && !IsPaused ? new(IsValid: false, Replayed) : null;
+    }
 
     /// <summary>Reconnects after a change of <c>primary_conninfo</c> or <c>primary_slot_name</c>.</summary>
     public void Reload()
@@ -194,6 +217,13 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
             return;
         }
 
+        if (Directory.DamagedAt is not null)
+        {
+            // PostgreSQL terminates the walreceiver, and rereads the same bytes until it is restarted.
+            Disconnect();
+            return;
+        }
+
         AdvanceReplay();
         _replayTarget = end;
         _replayCompletesAt = World.Time.Now + _random.Milliseconds(0.2, 10);
@@ -204,7 +234,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     {
         if (World.Time.Now >= _replayCompletesAt && !IsPaused)
         {
-            _replayed = Lsn.Max(_replayed, _replayTarget);
+            _replayed = Lsn.Max(_replayed, Directory.DamagedAt ?? _replayTarget);
         }
     }
 
@@ -216,7 +246,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     private void TryConnect()
     {
-        if (!_isRunning || _stream is not null)
+        if (!_isRunning || _stream is not null || Directory.DamagedAt is not null)
         {
             return;
         }
@@ -240,7 +270,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     private void Establish(SimPostgresServer upstream)
     {
-        if (!_isRunning || _stream is not null)
+        if (!_isRunning || _stream is not null || Directory.DamagedAt is not null)
         {
             return;
         }

@@ -432,6 +432,9 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) =>
         ResumeReplayAsync(cancellationToken);
 
+    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken) =>
+        ResumeReplayAsync(cancellationToken);
+
     public async Task WakeRecoveryAsync(CancellationToken cancellationToken)
     {
         await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);

@@ -26,7 +26,8 @@ internal static class SimProbeQuery
             Timeline = instance.IsInRecovery
                 ? GetStandbyTimeline(directory, receiver, instance.Replayed, controlFileTimeline)
                 : branch.TimelineId,
-            Flushed = instance.IsInRecovery ? Lsn.Unknown : directory.Flushed,
+            Flushed = instance.IsInRecovery ? Lsn.Min(receiver.Received, directory.Flushed) : directory.Flushed,
+            NextRecord = instance.IsInRecovery ? receiver.ReadNextRecord() : null,
             Received = instance.IsInRecovery ? receiver.Received : Lsn.Unknown,
             Replayed = instance.IsInRecovery ? instance.Replayed : Lsn.Unknown,
             LatestEnd = instance.IsInRecovery && receiver.IsStreaming ? receiver.LatestEnd : Lsn.Unknown,

@@ -179,7 +179,7 @@ internal static class Eligibility
     public static bool MustWithholdPosition(NodeView view) =>
         !IsManualFailoverCandidate(view)
         && CheckData(view) is { } reason
-        && (reason.Id == ReasonId.DataUnverified || !view.HasOtherLeader());
+        && (reason.Id is ReasonId.DataUnverified or ReasonId.WalDamaged || !view.HasOtherLeader());
 
     /// <summary>Checks that the local WAL reaches the highest position that this node has ever recorded.</summary>
     public static Reason? CheckPosition(NodeView view)
@@ -196,7 +196,7 @@ internal static class Eligibility
             OtherLsn = reached.Lsn,
             OtherTimeline = reached.Timeline,
         };
-        return new Reason(ReasonId.DataBehind, facts);
+        return new Reason(view.State.Data.Damage is null ? ReasonId.DataBehind : ReasonId.WalDamaged, facts);
     }
 
     public static Reason? CheckTimeline(Timeline local, Timeline newest) =>

@@ -53,7 +53,7 @@ internal static class WriteGate
     /// <returns>Null if the server may start as a standby under the lock; otherwise what to do instead.</returns>
     public static Decision? CheckRestoredBackup(NodeView view)
     {
-        if (Eligibility.IsManualFailoverCandidate(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover)
+        if (IsManualFailover(view))
         {
             return null;
         }
@@ -83,6 +83,48 @@ internal static class WriteGate
             _ => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
         };
     }
+
+    /// <summary>Checks that a replica has replayed the WAL with which it was elected.</summary>
+    /// <returns>Null if it has; otherwise the decision to replay that WAL.</returns>
+    /// <remarks>
+    /// A promotion replays the remaining WAL too, but takes the first damaged record for its end, and cannot be undone.
+    /// </remarks>
+    public static Decision? CheckReplay(NodeView view)
+    {
+        var sql = view.Sql()!; // A server counts as a replica only if it has responded.
+        var target = GetReplayTarget(view, sql);
+        if (sql.HasReplayedTo(target))
+        {
+            return null;
+        }
+
+        var facts = new Facts { LocalLsn = sql.Replayed, OtherLsn = target };
+        return new StartJob(
+            new JobSpec.ReplayWal(new WalPosition(sql.Timeline, target)),
+            new Reason(ReasonId.ReplayingBeforePromotion, facts)
+        );
+    }
+
+    private static Lsn GetReplayTarget(NodeView view, SqlReading.Answered sql)
+    {
+        if (view.State.Promotion.ReplayTarget is { IsKnown: true } target)
+        {
+            return target;
+        }
+
+        // An operator accepts only the loss that the agent had reported before the failover.
+        if (IsManualFailover(view))
+        {
+            return view.State.Data.Damage?.Lsn ?? sql.Position;
+        }
+
+        // A server that has just started reports only as much WAL as it has replayed so far.
+        var recorded = view.State.Data.Record.HighestPosition;
+        return recorded.Timeline < sql.Timeline ? sql.Position : Lsn.Max(sql.Position, recorded.Lsn);
+    }
+
+    private static bool IsManualFailover(NodeView view) =>
+        Eligibility.IsManualFailoverCandidate(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover;
 
     /// <summary>
     /// Returns whether the primary has just shut down cleanly for a restart. No other member can then have more WAL

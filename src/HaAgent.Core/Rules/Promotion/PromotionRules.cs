@@ -14,8 +14,8 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules.Promotion;
 
 /// <summary>
-/// Rules for a node that holds the leader lock while its server is in recovery: run the <c>pre_promote</c> script,
-/// reserve a timeline ID, and promote.
+/// Rules for a node that holds the leader lock while its server is in recovery: replay the received WAL, run the
+/// <c>pre_promote</c> script, reserve a timeline ID, and promote.
 /// </summary>
 /// <remarks>
 /// <see cref="PromotionState"/> tracks the progress, which is reset when this node releases or loses the lease.
@@ -47,7 +47,11 @@ internal static class PromotionRules
             "Before promoting a former standby cluster, receive the remaining WAL from its remote primary.",
             ReceiveRemainingWal
         ),
-        new("R19", "Release the leader lock if the replica does not pass the write gate.", CheckWriteGate),
+        new(
+            "R19",
+            "Replay the received WAL, and release the leader lock if the replica does not pass the write gate.",
+            CheckWriteGate
+        ),
         new("R20", "Run the pre_promote script, reserve the next timeline ID, and promote PostgreSQL.", Promote),
         new(
             "U70",
@@ -63,15 +67,14 @@ internal static class PromotionRules
     /// The result must be false for every view in which rule R20 starts the script. Otherwise the script would be
     /// started and canceled in a loop.
     /// </remarks>
-    public static bool IsPrePromoteObsolete(NodeView view, JobSpec.PrePromote script)
+    public static bool IsPrePromoteObsolete(NodeView view, JobSpec.PrePromote script) =>
+        IsAbandoned(view) || HasNewRequestForAnotherMember(view, script.Request);
+
+    /// <summary>Returns whether a promotion that is being prepared can no longer take place.</summary>
+    public static bool IsAbandoned(NodeView view)
     {
         var hasLostLock = !view.HasLease() || view.HasOtherLeader() || view.IsLeaderless();
         if (hasLostLock || !view.IsRunning() || Disqualification.Find(view) is not null)
-        {
-            return true;
-        }
-
-        if (HasNewRequestForAnotherMember(view, script.Request))
         {
             return true;
         }
@@ -106,7 +109,10 @@ internal static class PromotionRules
         // If the request stayed in the DCS, this node would acquire the lock again right after releasing it.
         return view.State.Promotion.Step switch
         {
-            PromotionStep.Failed => SwitchoverRules.ClearRequest(view, ReasonId.PromotionFailed),
+            PromotionStep.Failed or PromotionStep.ReplayFailed => SwitchoverRules.ClearRequest(
+                view,
+                ReasonId.PromotionFailed
+            ),
             PromotionStep.Refused => SwitchoverRules.ClearRequest(view, ReasonId.PrePromoteFailed),
             _ => null,
         };
@@ -125,6 +131,7 @@ internal static class PromotionRules
         {
             PromotionStep.Refused => new ReleaseLock(Lsn.Unknown, ttl, ReasonId.PrePromoteFailed),
             PromotionStep.Canceled => new ReleaseLock(Lsn.Unknown, loopWait, ReasonId.PrePromoteCanceled),
+            PromotionStep.ReplayFailed => new ReleaseLock(Lsn.Unknown, loopWait, ReasonId.PromotionFailed),
             PromotionStep.Failed => new ReleaseLock(
                 Lsn.Unknown,
                 view.IsRunning() || view.State.PromotionProgress.HasFailedRepeatedly ? ttl : loopWait,
@@ -158,7 +165,7 @@ internal static class PromotionRules
     }
 
     private static Decision? CheckWriteGate(NodeView view) =>
-        MayPromote(view) ? WriteGate.CheckBeforePromotion(view) : null;
+        MayPromote(view) ? WriteGate.CheckBeforePromotion(view) ?? WriteGate.CheckReplay(view) : null;
 
     private static Decision? Promote(NodeView view)
     {
@@ -228,10 +235,11 @@ internal static class PromotionRules
             return true;
         }
 
-        // During a pause, an operator must have named this node. The exception is a promotion that pre_promote has
-        // already approved: abandoning it would leave the cluster without a primary.
-        var isAlreadyApproved = view.State.Promotion.Step == PromotionStep.Approved && !IsAnotherMemberPrimary(view);
-        return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || isAlreadyApproved);
+        // During a pause, an operator must have named this node. The exception is a promotion that has already begun:
+        // abandoning it would leave the cluster without a primary.
+        var hasBegun = view.State.Promotion is { Step: PromotionStep.Approved } or { ReplayTarget.IsKnown: true };
+        var mayContinue = hasBegun && !IsAnotherMemberPrimary(view);
+        return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || mayContinue);
     }
 
     /// <summary>Returns whether another member reports a running primary.</summary>

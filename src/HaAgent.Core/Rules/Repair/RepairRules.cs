@@ -70,10 +70,10 @@ internal static class RepairRules
         Rule.Automatic("W80", "Stop a diverged replica so that it can be rewound or reinitialized.", StopForRepair),
     ];
 
-    public static readonly Rule RestartAtIncompleteRecord = Rule.Automatic(
+    public static readonly Rule RestartAtUnusableRecord = Rule.Automatic(
         "W85",
-        "Restart a replica that waits for the rest of a WAL record that the leader's timeline lacks.",
-        SkipIncompleteRecord
+        "Restart a replica whose next WAL record is damaged, or is incomplete and not on the leader's timeline.",
+        RestartIfReplayIsStuck
     );
 
     /// <summary>
@@ -251,6 +251,28 @@ internal static class RepairRules
         }
 
         return null;
+    }
+
+    private static Decision? RestartIfReplayIsStuck(NodeView view) =>
+        FetchDamagedWal(view) ?? SkipIncompleteRecord(view);
+
+    private static StartJob? FetchDamagedWal(NodeView view)
+    {
+        if (view.State.Data.Damage is not { } damage || view.GetUpstream() is not { } upstream)
+        {
+            return null;
+        }
+
+        // PostgreSQL keeps rereading WAL that it has received, and streams it again only after a restart. If one
+        // restart does not help, the upstream server has the same damage.
+        var needsRestart = view.Postgres.Process is ServerProcess.Running running && running.Since <= damage.FoundAt;
+        if (!needsRestart || view.Sql() is not { HasDamagedWal: true })
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.FetchingDamagedWal, new Facts { LocalLsn = damage.Lsn, Node = upstream.Name });
+        return new StartJob(new JobSpec.Stop("stopping to fetch damaged WAL again"), reason);
     }
 
     private static Decision? SkipIncompleteRecord(NodeView view)

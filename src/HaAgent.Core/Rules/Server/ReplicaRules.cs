@@ -28,7 +28,7 @@ internal static class ReplicaRules
             WaitForHandover
         ),
         .. RepairRules.ForRunningReplica,
-        RepairRules.RestartAtIncompleteRecord,
+        RepairRules.RestartAtUnusableRecord,
         Rule.Automatic(
             "R33",
             "Keep diverged data that may be newer than the leader's until an operator reinitializes it.",

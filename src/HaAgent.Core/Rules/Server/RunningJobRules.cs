@@ -91,6 +91,9 @@ internal static class RunningJobRules
             case JobSpec.PrePromote script when PromotionRules.IsPrePromoteObsolete(view, script):
                 return ReasonId.PrePromoteCanceled;
 
+            case JobSpec.ReplayWal when PromotionRules.IsAbandoned(view):
+                return ReasonId.ReplayCanceled;
+
             // This node began to bootstrap, probably because the DCS had lost its data, and now the DCS shows an
             // existing cluster. Continuing would create a second primary.
             case JobSpec.Bootstrap

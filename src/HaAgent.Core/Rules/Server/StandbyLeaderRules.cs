@@ -19,6 +19,7 @@ internal static class StandbyLeaderRules
     [
         Rule.Automatic("C10", "Release the leader lock if this node is not eligible to lead.", ReleaseIfIneligible),
         RepairRules.CompareTimelines,
+        RepairRules.RestartAtUnusableRecord,
         .. SwitchoverRules.RequestChecks,
         new("C40", "Release the leader lock for a requested switchover or failover.", ReleaseForSwitchover),
         new("C90", "Continue as the standby leader.", ContinueAsStandbyLeader),

@@ -12,6 +12,12 @@ public sealed record PromotionState
 {
     public PromotionStep Step { get; internal init; }
 
+    /// <summary>
+    /// The LSN that replay must reach; unknown until the promotion has had to wait for replay. It is kept because a
+    /// restarted server no longer reports what it had received.
+    /// </summary>
+    public Lsn ReplayTarget { get; private init; }
+
     /// <summary>The timeline ID reserved in the DCS for the next promotion; unknown if none is reserved.</summary>
     public Timeline ReservedTimeline { get; internal init; }
 
@@ -60,6 +66,8 @@ public sealed record PromotionState
         };
     }
 
+    internal PromotionState WithReplayTarget(Lsn target) => this with { ReplayTarget = target };
+
     internal PromotionState WithStep(PromotionStep step) => this with { Step = step };
 
     /// <summary>
@@ -83,6 +91,9 @@ public enum PromotionStep
 
     /// <summary>The <c>pre_promote</c> script was canceled.</summary>
     Canceled,
+
+    /// <summary>The local WAL ends or is damaged before <see cref="PromotionState.ReplayTarget"/>.</summary>
+    ReplayFailed,
 
     /// <summary>PostgreSQL failed to promote.</summary>
     Failed,

@@ -22,6 +22,11 @@ public sealed record DataEvidence
     public WalPosition? WalEndIfBehind { get; internal init; }
 
     /// <summary>
+    /// Where and when the running standby's WAL was found damaged; null if it was not, or has been fetched again.
+    /// </summary>
+    public (Lsn Lsn, Instant FoundAt)? Damage { get; private init; }
+
+    /// <summary>
     /// When <see cref="NodeRecord.HighestPosition"/> last advanced. A probe that began before that time cannot prove
     /// that WAL is missing: of two concurrent probes, the one that began later may have run first.
     /// </summary>
@@ -52,7 +57,10 @@ public sealed record DataEvidence
         // not required to reach the recorded position.
         var kept = Record.HasNewerHistory
             ? WithRecord(Record with { ClusterTimeline = default }).WithoutPosition()
-            : this;
+            : this with
+            {
+                Damage = null,
+            };
         return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
 
@@ -66,6 +74,28 @@ public sealed record DataEvidence
             {
                 ReachedAdvancedAt = at,
             };
+    }
+
+    /// <summary>Compares the running server's WAL with the recorded position, and notes damaged WAL.</summary>
+    internal DataEvidence WithProbe(SqlReading.Answered sql, Instant now)
+    {
+        if (sql.HasDamagedWal)
+        {
+            return WithReportedPosition(sql.WalPosition, now) with
+            {
+                Damage = Damage?.Lsn == sql.Replayed ? Damage : (sql.Replayed, now),
+                WalEndIfBehind = new WalPosition(sql.Timeline, sql.Replayed),
+            };
+        }
+
+        // Only replay proves that damaged WAL has been replaced.
+        if (sql.InRecovery && sql.Replayed <= Damage?.Lsn)
+        {
+            return this;
+        }
+
+        var durable = sql.Flushed.IsKnownRecordEnd ? Lsn.Max(sql.Flushed, sql.Replayed) : sql.Replayed;
+        return WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable, now);
     }
 
     /// <summary>
@@ -91,7 +121,14 @@ public sealed record DataEvidence
         if (end.Timeline > Record.HighestPosition.Timeline || end.Lsn >= Record.HighestPosition.Lsn)
         {
             var advanced = durable.IsKnownRecordEnd ? WithReportedPosition(end with { Lsn = durable }, now) : this;
-            return advanced with { WalEndIfBehind = null };
+            return advanced with { WalEndIfBehind = null, Damage = null };
+        }
+
+        // After damage, the recorded position is all that the server had received, so reaching it again is sufficient.
+        // In other cases the position is only a lower bound, and the data must be verified by a primary.
+        if (Damage is not null)
+        {
+            return this with { WalEndIfBehind = end };
         }
 
         var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
@@ -125,6 +162,7 @@ public sealed record DataEvidence
         WithRecord(Record with { HighestPosition = default }) with
         {
             WalEndIfBehind = null,
+            Damage = null,
         };
 
     internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();

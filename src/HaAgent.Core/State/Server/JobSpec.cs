@@ -40,6 +40,7 @@ public abstract record JobSpec
                 or StartReplica
                 or Bootstrap
                 or PrePromote
+                or ReplayWal
                 or CopySlots
                 or ReceiveRemainingWal
                 or CheckPromotion;
@@ -126,6 +127,15 @@ public abstract record JobSpec
             new(AsPrimary: false, Follow, Directory) { SkipsRecoveryCommands = SkipsRecoveryCommands };
 
         public override string Label => Description;
+    }
+
+    /// <summary>
+    /// Makes the standby replay its WAL up to a position before it is promoted. The job is aborted if the WAL ends or
+    /// is damaged before that position.
+    /// </summary>
+    public sealed record ReplayWal(WalPosition Target) : JobSpec
+    {
+        public override string Label => "replaying WAL before the promotion";
     }
 
     /// <summary>Runs the operator's <c>pre_promote</c> script.</summary>
@@ -350,7 +360,7 @@ public abstract record JobResult
 
     public sealed record Canceled : JobResult;
 
-    /// <summary>A job that was to stop the primary has left it running, because a check has failed.</summary>
+    /// <summary>A check has failed, so the job has left the server running in its current role.</summary>
     public sealed record Aborted(string Detail) : JobResult
     {
         /// <summary>The candidates without which the switchover can continue; empty if it has failed.</summary>
