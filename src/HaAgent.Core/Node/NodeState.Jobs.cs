@@ -187,6 +187,7 @@ public sealed partial record NodeState
             return RecordRepairFailure(at);
         }
 
+        var needsOlderWal = facts.Local.Lsn < facts.LeaderOldestLsn;
         var checkedLeader = new CheckedLeader(
             job.Leader.Name,
             facts.LeaderTimeline,
@@ -200,6 +201,7 @@ public sealed partial record NodeState
             ),
             Server = Server.WithoutRepairBackoff().WithComparison(job, facts, at),
             Data = RecordNewerHistory(facts, hasTimelineCollision),
+            CatchUp = needsOlderWal ? CatchUp ?? new WalCatchUp(job.Leader.Name, facts.LeaderOldestLsn, at) : null,
         };
     }
 

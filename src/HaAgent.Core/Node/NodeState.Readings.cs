@@ -48,6 +48,7 @@ public sealed partial record NodeState
         (state, view) => state.TrackMembership(view),
         // The conclusions from all of the above.
         (state, view) => state.TrackPlannedStop(view),
+        (state, view) => state.TrackCatchUp(view),
         (state, view) => state.RevokeLostAuthority(view),
         (state, view) => state.TrackPromotion(view),
     ];
@@ -272,7 +273,7 @@ public sealed partial record NodeState
     /// </remarks>
     private NodeState TrackStreamingFailure(NodeView view)
     {
-        var recheckInterval = view.Settings.LoopWait + view.Settings.RetryTimeout;
+        var recheckInterval = (view.Settings.LoopWait + view.Settings.RetryTimeout) * (CatchUp?.BackoffFactor ?? 1);
         var shouldStream = view.IsReplica() && view.HasOtherLeader() && !view.Settings.Tags.NoStream;
         var leaderLsn = shouldStream && view.Cluster is { } cluster ? cluster.Status.Optime : Lsn.Unknown;
         return this with
@@ -281,6 +282,30 @@ public sealed partial record NodeState
                 ? Divergence.WithStreamingFailure(view.At, view.Sql()?.Replayed ?? Lsn.Unknown, recheckInterval)
                 : Divergence.WithoutStreamingFailure(),
             ReplicationStall = ReplicationStall.Update(ReplicationStall, view.At, view.Position(), leaderLsn),
+        };
+    }
+
+    /// <summary>Tracks a replica that needs WAL from another replica. A divergence check can also begin that.</summary>
+    private NodeState TrackCatchUp(NodeView view)
+    {
+        if (view.HasDiverged() || view.Settings.Standby is not null)
+        {
+            return this with { CatchUp = null };
+        }
+
+        var catchUp = CatchUp?.Leader == view.LeaderName() || view.IsDcsUnavailable() ? CatchUp : null;
+        if (view.IsLeaderless())
+        {
+            // A synchronous standby with damaged WAL may be the only member that can be elected.
+            catchUp ??= new WalCatchUp(NodeName.None, Data.Record.HighestPosition.Lsn, view.At);
+            catchUp = Data.Damage is null ? null : catchUp;
+        }
+
+        // Until it has been restarted, a server counts damaged WAL as received.
+        var position = Data.Damage is null ? view.Position() : Data.WalEndIfBehind?.Lsn ?? Lsn.Unknown;
+        return this with
+        {
+            CatchUp = catchUp?.Update(position, view.At, view.Settings.LoopWait + view.Settings.RetryTimeout),
         };
     }
 

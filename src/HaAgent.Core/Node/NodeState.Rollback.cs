@@ -318,7 +318,8 @@ public sealed partial record NodeState
         }
 
         // The leader's member key may be missing for a moment.
-        return view.GetLeaderUpstream() is null ? record.Upstream : view.GetUpstream();
+        var upstream = view.GetUpstream();
+        return view.GetLeaderUpstream() is null || upstream is { IsTemporary: true } ? record.Upstream : upstream;
     }
 
     private Timeline GetLastLeaderTimeline(NodeView view, NodeRecord record, ClusterState cluster)

@@ -29,6 +29,9 @@ public sealed partial record NodeState
 
     public DivergenceState Divergence { get; internal init; } = new();
 
+    /// <summary>Set while this replica needs WAL that no leader can supply; otherwise null.</summary>
+    public WalCatchUp? CatchUp { get; private init; }
+
     /// <summary>The evidence for detecting a data directory that was restored to an older state.</summary>
     public DataEvidence Data { get; internal init; } = new();
 

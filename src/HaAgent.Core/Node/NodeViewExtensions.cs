@@ -291,7 +291,30 @@ internal static class NodeViewExtensions
             return new Upstream(source.Name, url);
         }
 
-        return view.GetLeaderUpstream();
+        return view.GetCatchUpSource(cluster) ?? view.GetLeaderUpstream();
+    }
+
+    /// <summary>
+    /// Returns the replica from which to fetch WAL that no leader can supply, or null. The replicas that are ahead are
+    /// tried in turn, and then the leader again.
+    /// </summary>
+    private static Upstream? GetCatchUpSource(this NodeView view, ClusterState cluster)
+    {
+        if (view.State.CatchUp is not { } catchUp)
+        {
+            return null;
+        }
+
+        var timeline = cluster.LeaderMember?.Timeline ?? view.State.Data.Record.HighestPosition.Timeline;
+        var sources = cluster
+            .Members.Where(member => member is { IsRunning: true, Role: PostgresRole.Replica, ConnUrl: not null })
+            .Where(member =>
+                member.Name != view.Self && member.Timeline == timeline && member.Position > catchUp.Position
+            )
+            .OrderBy(member => member.Name.Value, StringComparer.Ordinal)
+            .Select(member => new Upstream(member.Name, member.ConnUrl!) { IsTemporary = true })
+            .ToList();
+        return sources.ElementAtOrDefault(catchUp.FailedAttempts % (sources.Count + 1));
     }
 
     /// <summary>Returns whether another member leads, and its member key shows a running primary.</summary>

@@ -236,6 +236,14 @@ internal static class WantedSlots
     private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var published = cluster.Status.Slots.GetValueOrDefault(member.Name.ToSlotName());
+
+        // A leader that was rebuilt while the member was down has a slot that begins after the WAL that the member
+        // needs. This node may then have the only copy of that WAL.
+        if (member.Tags.ReplicateFrom.IsNone && member.Position < published)
+        {
+            return SlotPositions.LimitToLocalWal(sql, member.Position);
+        }
+
         return SlotPositions.LimitToLocalWal(
             sql,
             published.IsKnown && member.Tags.ReplicateFrom.IsNone ? published : Lsn.Max(published, member.Position)

@@ -252,6 +252,7 @@ public enum ReasonId
     ReplayCanceled,
     WalDamaged,
     FetchingDamagedWal,
+    CatchingUpFromReplica,
 
     // Rollback of the DCS
     ReclaimingLock,

@@ -170,6 +170,8 @@ public static class ReasonText
                 $"the local timeline has diverged from the leader's; waiting to rewind from {facts.Node}",
             (ReasonId.CheckingDivergence, var facts) => $"comparing timelines with {facts.Node}",
             (ReasonId.RewindAwaitsCheckpoint, var facts) => $"Waiting for checkpoint on {facts.Node} before rewind",
+            (ReasonId.CatchingUpFromReplica, var facts) =>
+                $"following {facts.Node} to fetch WAL that the leader does not have",
             (ReasonId.SkippingIncompleteRecord, var facts) =>
                 $"restarting PostgreSQL, because it waits for the rest of a WAL record at {facts.LocalLsn} that the leader's timeline lacks",
             (ReasonId.RemoveAfterDivergence, _) => "reinitializing due to diverged timelines",

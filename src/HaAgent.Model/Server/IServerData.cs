@@ -76,6 +76,9 @@ public sealed record DivergenceFacts
     public string LeaderSystemIdentifier { get; init; } = "";
     public bool LeaderInRecovery { get; init; }
     public Timeline LeaderTimeline { get; init; }
+
+    /// <summary>The start of the oldest WAL segment that the leader has; may be unknown.</summary>
+    public Lsn LeaderOldestLsn { get; init; }
     public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
     public WalPosition Local { get; init; }
 

@@ -18,12 +18,18 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
 {
     private const string Scheme = "postgres://";
 
+    /// <inheritdoc cref="Upstream.IsTemporary"/>
+    private bool IsTemporary { get; init; }
+
     /// <summary>Parses the upstream's addresses. Returns null if <paramref name="upstream"/> is null.</summary>
     /// <exception cref="FormatException">The upstream's <c>conn_url</c> is invalid.</exception>
     public static WalSource? FromUpstream(Upstream? upstream) =>
         upstream is null
             ? null
-            : new WalSource([.. GetUrls(upstream).Select(url => ParseAddress(upstream, url))], upstream.Remote);
+            : new WalSource([.. GetUrls(upstream).Select(url => ParseAddress(upstream, url))], upstream.Remote)
+            {
+                IsTemporary = upstream.IsTemporary,
+            };
 
     /// <summary>Returns the URL of a member, or one URL for each host of a remote cluster.</summary>
     public static IEnumerable<string> GetUrls(Upstream upstream)
@@ -39,10 +45,10 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
     }
 
     /// <summary>
-    /// Returns the replication slot to use on the upstream, or null if a standby cluster has no slot configured.
+    /// Returns the replication slot to use on the upstream, or null if none is to be used.
     /// </summary>
     /// <param name="memberSlot">The slot to use if the upstream is a member of this cluster.</param>
-    public string? GetSlotName(string memberSlot) => Remote is null ? memberSlot : Remote.Slot;
+    public string? GetSlotName(string memberSlot) => Remote is null && !IsTemporary ? memberSlot : Remote?.Slot;
 
     /// <summary>
     /// Returns the connection options for <c>primary_conninfo</c>, or null if there is no host to connect to.

@@ -138,7 +138,12 @@ internal sealed class DivergenceInspector(ServerContext context)
         }
 
         var timeline = WalSegment.ParseTimeline((string)row[2]!);
-        var facts = local with { LeaderSystemIdentifier = leaderIdentifier, LeaderTimeline = timeline };
+        var facts = local with
+        {
+            LeaderSystemIdentifier = leaderIdentifier,
+            LeaderTimeline = timeline,
+            LeaderOldestLsn = await QueryOldestLsnAsync(session),
+        };
         if (timeline.Value <= 1)
         {
             return facts;
@@ -160,6 +165,20 @@ internal sealed class DivergenceInspector(ServerContext context)
         );
         facts = facts with { LeaderHistory = TimelineHistory.Parse(Encoding.UTF8.GetString((byte[])history[0][0]!)) };
         return await CompareWalAsync(facts, session);
+    }
+
+    private static async Task<Lsn> QueryOldestLsnAsync(SqlSession leader)
+    {
+        try
+        {
+            return await leader.QueryAsync(PostgresQueries.OldestWalSegment) is [[string name, int size]]
+                ? new Lsn(WalSegment.ParseStart(name, size))
+                : Lsn.Unknown;
+        }
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InsufficientPrivilege)
+        {
+            return Lsn.Unknown; // The comparison of the timelines does not depend on it.
+        }
     }
 
     private async Task<DivergenceFacts> CompareWalAsync(DivergenceFacts facts, SqlSession session)

@@ -310,6 +310,13 @@ internal static class PostgresQueries
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
         """;
 
+    /// <summary>The name of the WAL segment with the lowest LSN, and the segment size.</summary>
+    public const string OldestWalSegment = """
+        SELECT name, (SELECT bytes_per_wal_segment FROM pg_control_init())
+          FROM pg_ls_dir('pg_wal', true, false) AS name
+         WHERE name ~ '^[0-9A-F]{24}$' ORDER BY substr(name, 9) COLLATE "C" LIMIT 1
+        """;
+
     /// <summary>Whether the server is a primary whose last checkpoint predates its promotion.</summary>
     public const string LacksCheckpointSincePromotion = """
         SELECT CASE WHEN pg_is_in_recovery() THEN false

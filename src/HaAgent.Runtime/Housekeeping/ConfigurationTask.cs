@@ -90,11 +90,13 @@ internal static class ConfigurationTask
     /// </summary>
     private static Upstream? ChooseUpstream(NodeView view)
     {
-        var current =
-            view.Settings.Tags.NoStream || view.HasTimelineCollision()
-                ? null
-                : view.State.Server.AppliedConfiguration?.Follow;
-        var wanted = view.HasOtherLeader() || view.IsStandbyLeader() ? view.GetUpstream() : null;
+        // A temporary upstream is not kept, because an election takes a streaming replica as a sign of a live primary.
+        var applied = view.State.Server.AppliedConfiguration?.Follow;
+        var mustDisconnect =
+            view.Settings.Tags.NoStream || view.HasTimelineCollision() || applied is { IsTemporary: true };
+        var current = mustDisconnect ? null : applied;
+        var hasSource = view.HasOtherLeader() || view.IsStandbyLeader() || view.State.CatchUp is not null;
+        var wanted = hasSource ? view.GetUpstream() : null;
 
         // A candidate that has just started has no upstream to keep, so it falls back to the wanted one.
         return view.IsRequestedCandidate() ? current ?? wanted : wanted ?? current;

@@ -83,6 +83,7 @@ internal sealed class SimRejoinJobs(
                         {
                             LeaderSystemIdentifier = leaderDirectory.SystemIdentifier,
                             LeaderTimeline = branch.TimelineId,
+                            LeaderOldestLsn = leaderDirectory.OldestLsn,
                             LeaderHistory = branch.BuildHistoryFile(),
                             IsSameTimeline = IsSameTimeline(facts.Local, leaderDirectory),
                         };

@@ -61,7 +61,8 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
     public static bool WriteFiles(SimPostgresServer server, bool asPrimary, Upstream? follow)
     {
         var url = asPrimary ? null : follow?.ConnUrl;
-        var slot = url is not null && server.UsesSlots ? new NodeName(server.Name).ToSlotName() : null;
+        var usesSlot = url is not null && server.UsesSlots && follow is { IsTemporary: false };
+        var slot = usesSlot ? new NodeName(server.Name).ToSlotName() : null;
         // Outside synchronous mode, the setting is empty, because the simulated operator never configures it.
         var names = server.Directory.IsSynchronous == false ? "" : server.Directory.SynchronousStandbyNames;
         var changed =

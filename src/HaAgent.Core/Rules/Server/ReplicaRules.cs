@@ -113,6 +113,11 @@ internal static class ReplicaRules
             return null;
         }
 
+        if (view.GetUpstream() is { IsTemporary: true } replica)
+        {
+            return new Wait(new Reason(ReasonId.CatchingUpFromReplica, new Facts { Node = replica.Name }));
+        }
+
         var reasonId = view.IsPaused() || view.GetUpstream() is not null ? ReasonId.Following : ReasonId.NotStreaming;
         var reason = new Reason(reasonId, new Facts { Node = view.LeaderName() });
         return new Wait(reason, WantedSlots.GetCopyDeadline(view));
