@@ -284,6 +284,7 @@ public sealed partial record NodeState
                 IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
                 Upstream = GetLastUpstream(view, record),
+                Acknowledged = AcknowledgedWal.Update(record.Acknowledged, view, cluster),
             }
         );
         var followsRemotePrimary = view.Settings.Standby is not null && IsStreamingWithoutDivergence(view);
@@ -384,7 +385,7 @@ public sealed partial record NodeState
 
     /// <summary>
     /// Returns <see cref="Data"/>, updated with whether a divergence check found local history that may be newer than
-    /// the leader's.
+    /// the leader's, or that has acknowledged commits which the leader lacks.
     /// </summary>
     /// <param name="facts">The result of the check.</param>
     /// <param name="hasTimelineCollision">
@@ -403,6 +404,9 @@ public sealed partial record NodeState
         var isDiscardedByOperator =
             RemotePrimary is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
         var isNewer = (hasTimelineCollision || facts.Local.Timeline > facts.LeaderTimeline) && !isDiscardedByOperator;
-        return Data.WithRecord(record with { HasNewerHistory = record.HasNewerHistory || isNewer });
+        var hasLostCommits =
+            record.Acknowledged.Timeline == facts.Local.Timeline
+            && !AcknowledgedWal.IsIn(facts.LeaderHistory, record.Acknowledged);
+        return Data.WithRecord(record with { HasNewerHistory = record.HasNewerHistory || isNewer || hasLostCommits });
     }
 }

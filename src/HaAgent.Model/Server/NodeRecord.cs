@@ -22,14 +22,20 @@ public sealed record NodeRecord
     public WalPosition HighestPosition { get; init; }
 
     /// <summary>
+    /// The highest position on the local timeline that the synchronous standbys are known to have confirmed; unknown
+    /// outside synchronous mode. Data that has diverged from the leader before this position is kept.
+    /// </summary>
+    public WalPosition Acknowledged { get; init; }
+
+    /// <summary>
     /// Whether the data directory may lack commits that this node acknowledged as a synchronous standby. That is
     /// possible if the directory was replaced, restored or rewound after this node was added to the <c>/sync</c> key.
     /// </summary>
     public bool IsUnverified { get; init; }
 
     /// <summary>
-    /// Whether a divergence check found local WAL that may be newer than the leader's. The agent never rewinds or
-    /// removes such data on its own.
+    /// Whether a divergence check found local WAL that may be newer than the leader's, or that was acknowledged and
+    /// that the leader lacks. The agent never rewinds or removes such data on its own.
     /// </summary>
     public bool HasNewerHistory { get; init; }
 

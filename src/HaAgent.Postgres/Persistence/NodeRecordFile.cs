@@ -101,6 +101,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["previous_system_identifier"] = record.PreviousSystemIdentifier,
             ["timeline"] = record.HighestPosition.Timeline.Value,
             ["lsn"] = record.HighestPosition.Lsn.Value,
+            ["acknowledged_timeline"] = record.Acknowledged.Timeline.Value,
+            ["acknowledged_lsn"] = record.Acknowledged.Lsn.Value,
             ["unverified"] = record.IsUnverified,
             ["newer_history"] = record.HasNewerHistory,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
@@ -154,6 +156,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
                 ParseTimeline(root.GetProperty("timeline")),
                 new(root.GetProperty("lsn").GetUInt64())
             ),
+            Acknowledged = new(root.GetTimeline("acknowledged_timeline"), root.GetLsn("acknowledged_lsn")),
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),

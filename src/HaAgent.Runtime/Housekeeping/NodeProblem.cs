@@ -164,7 +164,7 @@ internal static class NodeProblem
         if (view.State.Data.Record.HasNewerHistory || (view.HasDiverged() && view.HasNewerHistory()))
         {
             const string Cause =
-                "the local history may be newer than the leader's, so it is neither rewound nor removed; "
+                "the local history may be newer than the leader's, or has acknowledged commits that the leader lacks, so it is neither rewound nor removed; "
                 + "decide which history to keep (docs/operate/restore.md)";
             return AskOperator(view, NewerHistory, Cause, Waits.UnusableData, view.Self);
         }

@@ -68,7 +68,15 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0
-        && (!view.IsRunning() || record with { HighestPosition = _saved.HighestPosition, Dcs = _saved.Dcs } != _saved);
+        && (
+            !view.IsRunning()
+            || record with
+            {
+                HighestPosition = _saved.HighestPosition,
+                Acknowledged = _saved.Acknowledged,
+                Dcs = _saved.Dcs,
+            } != _saved
+        );
 
     private async Task SaveAsync(NodeRecord record)
     {

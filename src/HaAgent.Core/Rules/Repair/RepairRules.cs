@@ -326,7 +326,20 @@ internal static class RepairRules
         // After a rollback of the DCS, a higher timeline ID does not prove that the leader's history is newer.
         var isLeaderOnNewerTimeline =
             !view.State.Dcs.HasRolledBack && view.Cluster?.LeaderMember?.Timeline > view.GetDirectoryTimeline();
-        return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view);
+        return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view) && !MayLeaderLackCommits(view);
+    }
+
+    /// <summary>Returns whether <c>/history</c> fails to show that the leader has all acknowledged WAL.</summary>
+    private static bool MayLeaderLackCommits(NodeView view)
+    {
+        // A new leader has yet to write /history, and no rewind begins before its first checkpoint.
+        if (view.Cluster?.LeaderMember is { CheckpointAfterPromote: false })
+        {
+            return false;
+        }
+
+        var acknowledged = view.State.Data.Record.Acknowledged;
+        return acknowledged.Lsn.IsKnown && !AcknowledgedWal.IsIn(view.Cluster?.History ?? [], acknowledged);
     }
 
     /// <summary>

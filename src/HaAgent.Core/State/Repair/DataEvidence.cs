@@ -159,7 +159,7 @@ public sealed record DataEvidence
     /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
     /// </summary>
     internal DataEvidence WithoutPosition() =>
-        WithRecord(Record with { HighestPosition = default }) with
+        WithRecord(Record with { HighestPosition = default, Acknowledged = default }) with
         {
             WalEndIfBehind = null,
             Damage = null,
