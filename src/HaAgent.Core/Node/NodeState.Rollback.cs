@@ -4,6 +4,7 @@ using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
@@ -19,17 +20,21 @@ public sealed partial record NodeState
     /// configuration in use.
     /// </summary>
     /// <remarks>The HA loop calls this method before it applies the snapshot to the state.</remarks>
-    internal bool IsConfigRolledBack(ClusterState cluster, NodeName self, Instant at) =>
-        (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfigVersion == cluster.ConfigVersion;
+    internal bool IsConfigRolledBack(ClusterState cluster, HaSettings settings, NodeName self, Instant at) =>
+        (DetectRollback(cluster, settings, self, at) ?? Dcs.Rollback)?.StaleConfigVersion == cluster.ConfigVersion;
 
-    private DcsRollback? DetectRollback(ClusterState cluster, NodeName self, Instant at)
+    private DcsRollback? DetectRollback(ClusterState cluster, HaSettings settings, NodeName self, Instant at)
     {
         // A major upgrade starts again at timeline 1.
         var generation = cluster.Operations.Hold?.Generation ?? cluster.Operations.Generation?.Number;
         var timeline = generation > Data.Record.Generation ? Timeline.Unknown : Data.Record.ClusterTimeline;
+
+        // An agent starts with the configuration that it saved last. In a standby cluster, an older one must not replace
+        // that, because it may be from before the demotion.
+        var configInUse = settings.Standby is null ? DcsVersion.Absent : Data.Record.StandbyConfigVersion;
         var rollback = Dcs.Last is { } last
             ? DcsRollback.Detect(last, cluster, at)
-            : DcsRollback.DetectAtStartup(Data.Record.Dcs, timeline, cluster, at);
+            : DcsRollback.DetectAtStartup(Data.Record.Dcs, timeline, configInUse, cluster, at);
         if (rollback is null)
         {
             return null;
@@ -53,7 +58,7 @@ public sealed partial record NodeState
             return this;
         }
 
-        if (DetectRollback(cluster, view.Self, view.At) is not { } rollback)
+        if (DetectRollback(cluster, view.Settings, view.Self, view.At) is not { } rollback)
         {
             return this with { Dcs = Dcs.WithSnapshot(cluster, IsRollbackOver(view, cluster) ? null : Dcs.Rollback) };
         }
@@ -261,7 +266,7 @@ public sealed partial record NodeState
 
     private DataEvidence ApplyClusterState(DataEvidence data, NodeView view, ClusterState cluster)
     {
-        var record = data.Record;
+        var record = TrackStandbyConfig(data.Record, view, cluster);
         if (Dcs.Rollback is null && cluster.HasValidInitialize && !cluster.Sync.IsUnreadable)
         {
             var sync = record.Sync.HasSameContentAs(cluster.Sync)
@@ -291,6 +296,40 @@ public sealed partial record NodeState
         return (isCaughtUp || followsRemotePrimary) && IsRecordAheadOfUpstream(view, data)
             ? data.WithoutPosition()
             : data;
+    }
+
+    /// <summary>Remembers that the cluster is a standby cluster, until an operator promotes it.</summary>
+    private NodeRecord TrackStandbyConfig(NodeRecord record, NodeView view, ClusterState cluster)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            var isInDcs = cluster.Config is not null && cluster.ConfigVersion != Dcs.Rollback?.StaleConfigVersion;
+            return record with
+            {
+                StandbyConfigVersion = isInDcs ? cluster.ConfigVersion : record.StandbyConfigVersion,
+                HasLostStandbyConfig = !isInDcs,
+            };
+        }
+
+        if (record.StandbyConfigVersion == DcsVersion.Absent && !record.HasLostStandbyConfig)
+        {
+            return record;
+        }
+
+        // An edit of a rolled-back configuration is not a decision to promote.
+        var isConfigNewer = Dcs.Rollback is null && record.StandbyConfigVersion.IsOlderThan(cluster.ConfigVersion);
+        var isRemovedByOperator = isConfigNewer && !record.HasLostStandbyConfig;
+        var hasPrimary = view.Sql() is { InRecovery: false } || (Dcs.Rollback is null && view.IsLeaderRunningPrimary());
+        return isRemovedByOperator || hasPrimary
+            ? record with
+            {
+                StandbyConfigVersion = DcsVersion.Absent,
+                HasLostStandbyConfig = false,
+            }
+            : record with
+            {
+                HasLostStandbyConfig = true,
+            };
     }
 
     /// <summary>

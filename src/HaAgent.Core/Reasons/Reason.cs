@@ -253,6 +253,7 @@ public enum ReasonId
     WalDamaged,
     FetchingDamagedWal,
     CatchingUpFromReplica,
+    StandbyConfigLost,
 
     // Rollback of the DCS
     ReclaimingLock,

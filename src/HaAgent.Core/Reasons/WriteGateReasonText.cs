@@ -45,6 +45,8 @@ internal static class WriteGateReasonText
             (ReasonId.NewerHistoryKept, var facts) =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is "
                     + "neither rewound nor removed",
+            (ReasonId.StandbyConfigLost, _) =>
+                "refusing to become primary: this was a standby cluster before a rollback of the DCS, so its source may still accept writes",
             (ReasonId.ReclaimingLock, _) => "reclaiming the leader lock after a rollback of the DCS",
             (ReasonId.ReplacingRolledBackConfig, _) =>
                 "replacing the older dynamic configuration that the DCS was rolled back to",

@@ -177,6 +177,11 @@ internal static class ConditionText
                 $"damaged at {facts.LocalLsn}",
                 $"intact up to {facts.OtherLsn}, which this member had received"
             ),
+            (ReasonId.StandbyConfigLost, _) => (
+                "standby_cluster",
+                "lost in a rollback of the DCS",
+                "removed by an operator"
+            ),
             (ReasonId.DataUnverified, _) => (
                 "data directory",
                 "may have been replaced since /sync listed this member",

@@ -44,6 +44,13 @@ internal static class Waits
         commands => commands.ClearFailsafeKey()
     );
 
+    public static readonly WaitEnd.Operator FormerStandbyCluster = new(
+        "A rollback of the DCS has removed standby_cluster",
+        "The source cluster may still accept writes, so a promotion could create a second writable cluster",
+        "Set standby_cluster again. Only if the source is certainly stopped, promote this cluster with a manual failover instead.",
+        commands => commands.EditConfig()
+    );
+
     public static readonly WaitEnd.Operator ExcludedBySettings = new(
         "The settings forbid the remaining members to lead",
         "The agent must not override nofailover, a required watchdog, or a safety setting that it cannot apply",
@@ -73,6 +80,7 @@ internal static class Waits
         FaultyPrimary,
         UnfencedPrimary,
         UnlistedInFailsafe,
+        FormerStandbyCluster,
         ExcludedBySettings,
         UnusableData,
         StrictMode,
@@ -165,6 +173,7 @@ internal static class Waits
             or PeerHasMoreWal => MissingCommits,
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
             StillReceivingWal => UnfencedPrimary,
+            StandbyConfigLost => FormerStandbyCluster,
             NotListedInFailsafe => UnlistedInFailsafe,
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,
             DirectoryInvalid

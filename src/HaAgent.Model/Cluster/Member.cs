@@ -97,6 +97,9 @@ public sealed record Member
     /// </summary>
     public bool ReportsDcsRollback { get; init; }
 
+    /// <summary>Whether the member remembers a <c>standby_cluster</c> setting that the DCS has lost.</summary>
+    public bool HasLostStandbyConfig { get; init; }
+
     /// <summary>The timeline of the last leader known to the member; published only after a DCS rollback.</summary>
     public Timeline ClusterTimeline { get; init; }
 

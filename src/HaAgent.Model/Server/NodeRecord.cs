@@ -48,6 +48,18 @@ public sealed record NodeRecord
     /// <summary>The timeline of the last leader that this node knows of.</summary>
     public Timeline ClusterTimeline { get; init; }
 
+    /// <summary>
+    /// The last version of <c>/config</c> that had <c>standby_cluster</c>; absent if the cluster has never been a standby
+    /// cluster, or has been promoted since.
+    /// </summary>
+    public DcsVersion StandbyConfigVersion { get; init; }
+
+    /// <summary>
+    /// Whether <c>standby_cluster</c> has disappeared in a rollback of the DCS, so that the source cluster may still be
+    /// accepting writes.
+    /// </summary>
+    public bool HasLostStandbyConfig { get; init; }
+
     /// <summary>The DCS's high-water mark, as last seen. It is not updated from a DCS that was rolled back.</summary>
     public DcsMark Dcs { get; init; }
 

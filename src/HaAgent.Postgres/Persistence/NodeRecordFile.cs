@@ -108,6 +108,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["cluster_timeline"] = record.ClusterTimeline.Value,
             ["dcs_cluster_id"] = record.Dcs.ClusterId,
             ["dcs_revision"] = record.Dcs.Version.ToNumber(),
+            ["standby_config_revision"] = record.StandbyConfigVersion.ToNumber(),
+            ["standby_config_lost"] = record.HasLostStandbyConfig,
             ["sync_leader"] = record.Sync.Leader.ToString(),
             ["sync_quorum"] = record.Sync.Quorum,
             ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
@@ -161,6 +163,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
             Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), new(root.GetProperty("dcs_revision").GetInt64())),
+            StandbyConfigVersion = new(root.GetInteger("standby_config_revision") ?? 0),
+            HasLostStandbyConfig = root.IsTrue("standby_config_lost"),
             Sync = new(
                 new(ParseString(root.GetProperty("sync_leader"))),
                 root.GetProperty("sync_quorum").GetUInt16(),

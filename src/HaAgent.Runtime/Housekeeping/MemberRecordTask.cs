@@ -80,6 +80,7 @@ internal static partial class MemberRecordTask
             ReportsDcsRollback = view.State.Dcs.Rollback is not null,
             ClusterTimeline = view.State.Data.Record.HasNewerHistory ? default : view.State.Data.Record.ClusterTimeline,
             RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,
+            HasLostStandbyConfig = view.State.Data.Record.HasLostStandbyConfig,
             IsDataUnverified = view.State.Data.Record.IsUnverified,
             HasWriteFault = view.State.WriteHealth.HasFault,
             ShortTtl = GetShortTtl(view),

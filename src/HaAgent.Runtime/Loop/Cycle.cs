@@ -110,7 +110,12 @@ internal sealed class Cycle(
         if (
             dcs is DcsReading.Available { Cluster: { Config: { } config } cluster }
             && config != _appliedConfig
-            && !loop.Node.State.IsConfigRolledBack(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
+            && !loop.Node.State.IsConfigRolledBack(
+                cluster,
+                dependencies.Settings.Current,
+                dependencies.Identity.Name,
+                Instant.Now(dependencies.Clock)
+            )
         )
         {
             loop.Faults.Run("the dynamic configuration", () => ApplyDynamicConfig(config));

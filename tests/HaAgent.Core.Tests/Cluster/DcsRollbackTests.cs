@@ -141,7 +141,7 @@ public class DcsRollbackTests
         Assert.False(IsRejected(restored with { ConfigVersion = new(91) }));
 
         bool IsRejected(ClusterState cluster) =>
-            node.View.State.IsConfigRolledBack(cluster, node.View.Self, node.View.At);
+            node.View.State.IsConfigRolledBack(cluster, node.View.Settings, node.View.Self, node.View.At);
     }
 
     private static ClusterState Wiped(ClusterState cluster) =>

@@ -147,6 +147,11 @@ internal static class Eligibility
             yield break;
         }
 
+        if (HasLostStandbyConfig(view))
+        {
+            yield return ReasonId.StandbyConfigLost;
+        }
+
         if (CheckPosition(view) is { } behindOwnRecord)
         {
             yield return behindOwnRecord;
@@ -345,6 +350,11 @@ internal static class Eligibility
                 }
             );
     }
+
+    /// <summary>A member that was down during the demotion of its cluster learns of it from the others.</summary>
+    private static bool HasLostStandbyConfig(NodeView view) =>
+        view.State.Data.Record.HasLostStandbyConfig
+        || (view.Cluster?.Members ?? []).Any(member => member.HasLostStandbyConfig && member.Name != view.Self);
 
     private static bool IsReceivingWal(NodeView view)
     {

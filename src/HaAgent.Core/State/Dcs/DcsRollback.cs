@@ -66,10 +66,18 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// Detects a rollback by comparing the agent's first snapshot with the values that the previous agent process
     /// saved.
     /// </summary>
+    /// <param name="config">The version of the configuration to keep; absent to accept any configuration.</param>
     /// <returns>Null if <paramref name="current"/> is a possible successor of the saved values.</returns>
-    internal static DcsRollback? DetectAtStartup(DcsMark mark, Timeline timeline, ClusterState current, Instant at)
+    internal static DcsRollback? DetectAtStartup(
+        DcsMark mark,
+        Timeline timeline,
+        DcsVersion config,
+        ClusterState current,
+        Instant at
+    )
     {
-        var evidence = FindEvidence(mark, current.Mark);
+        var isConfigOlder = current.Config?.Version.IsOlderThan(config) == true;
+        var evidence = FindEvidence(mark, current.Mark) ?? (isConfigOlder ? "an older /config has reappeared" : null);
         if (evidence is null && timeline > current.HighestTimeline)
         {
             evidence =
@@ -84,6 +92,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         return Create(current, at, evidence) with
         {
             WasAgentDown = true,
+            StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
             StaleFailoverVersion = current.Failover.IsPresent ? current.Failover.Version : null,
         };
     }

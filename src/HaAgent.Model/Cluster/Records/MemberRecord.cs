@@ -159,6 +159,7 @@ public static class MemberRecord
             CheckpointerPid = record.GetInteger("haagent", "checkpointer_pid"),
             ReportsDcsRollback = record.IsTrue("haagent", "dcs_rollback"),
             ClusterTimeline = record.GetTimeline("haagent", "cluster_timeline"),
+            HasLostStandbyConfig = record.IsTrue("haagent", "standby_config_lost"),
             IsDataUnverified = record.IsTrue("haagent", "data_unverified"),
             HasWriteFault = record.IsTrue("haagent", "write_fault"),
             ShortTtl = record.GetInteger("haagent", "ttl") is { } seconds and > 0 and < int.MaxValue
@@ -207,6 +208,7 @@ public static class MemberRecord
             ["dcs_rollback"] = JsonText.Flag(fields.ReportsDcsRollback),
             ["cluster_timeline"] = fields.ReportsDcsRollback ? fields.ClusterTimeline.Value : null,
             ["dcs_rollback_reports"] = fields.RollbackReports > 0 ? fields.RollbackReports : null,
+            ["standby_config_lost"] = JsonText.Flag(fields.HasLostStandbyConfig),
             ["write_fault"] = JsonText.Flag(fields.HasWriteFault),
             ["data_unverified"] = JsonText.Flag(fields.IsDataUnverified),
             ["checkpointer_pid"] = fields.CheckpointerPid,
