@@ -213,6 +213,33 @@ public class FailsafePromiseTests
         );
     }
 
+    [Theory]
+    [InlineData(PostgresState.Running, PostgresState.Running, true)] // The key was deleted by hand.
+    [InlineData(PostgresState.Stopped, PostgresState.Stopped, true)] // The member key may be older than the primary.
+    [InlineData(PostgresState.Running, PostgresState.Stopped, false)]
+    public void UnlistedMemberIsIneligible_UntilThePrimaryIsSeenToStop(
+        PostgresState withKey,
+        PostgresState withoutKey,
+        bool isUnlisted
+    )
+    {
+        var given = Given.Replica().WithFailsafeMode("a", "c").WithCluster(c => Publish(c, withKey));
+        var observed = StateAfter.Readings(given);
+
+        given
+            .WithState(_ => observed)
+            .WithVanishedLock(LockEndCause.Released, isLeaseAlive: true)
+            .WithCluster(c => Publish(c, withoutKey));
+
+        Assert.Equal(isUnlisted, StateAfter.Readings(given).Failsafe.IsUnlisted);
+
+        static ClusterState Publish(ClusterState cluster, PostgresState state) =>
+            cluster with
+            {
+                Members = [Given.CreateMember("a", PostgresRole.Primary) with { State = state }],
+            };
+    }
+
     private static RequestOutcome GetOutcome(Given given) =>
         Decide(given) switch
         {

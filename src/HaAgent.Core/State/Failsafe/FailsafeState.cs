@@ -36,7 +36,7 @@ public sealed record FailsafeState
     /// <summary>
     /// Whether this node may be missing from <c>/failsafe</c> while there is no leader key. The last leader may then
     /// still be primary without a promise from this node, so this node must not become leader. Always false if that
-    /// leader released the lock or cannot be using failsafe mode.
+    /// leader stopped its primary and released the lock, or cannot be using failsafe mode.
     /// </summary>
     public bool IsUnlisted { get; internal init; }
 
@@ -53,6 +53,9 @@ public sealed record FailsafeState
     /// the mode has been turned off, and so may still use it.
     /// </summary>
     private bool LeaderMayUseFailsafe { get; init; }
+
+    /// <summary>Whether the last leader's member key has shown a running primary under its leader key.</summary>
+    private bool HasSeenPrimary { get; init; }
 
     private DcsVersion LeaderKeyFirstVersion { get; init; }
 
@@ -130,6 +133,7 @@ public sealed record FailsafeState
                 LastList = list,
                 SlotPositions = SlotPositions.Clear(),
                 LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyFirstVersion == firstVersion),
+                HasSeenPrimary = showsPrimary || (HasSeenPrimary && LeaderKeyFirstVersion == firstVersion),
                 IsUnlisted = false,
                 Promise = showsPrimary && asOf > Promise?.GivenAt ? Promise with { HasSeenPrimary = true } : Promise,
             };
@@ -138,13 +142,13 @@ public sealed record FailsafeState
         // If the list is unreadable, assume that it omits this node.
         var mayBeLeftOut =
             cluster.IsUnreadable(DcsRecord.Failsafe) || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
+        var isReleasedByLeader = wasLockReleased && HasPrimaryStopped(cluster);
+        var hasSteppedDown = isReleasedByLeader && HasSeenPrimary;
         return this with
         {
             LastList = list,
-            IsUnlisted = !wasLockReleased && (isFailsafeOn || LeaderMayUseFailsafe) && mayBeLeftOut,
-
-            Promise =
-                wasLockReleased && Promise is { HasSeenPrimary: true } && HasPrimaryStopped(cluster) ? null : Promise,
+            IsUnlisted = !hasSteppedDown && (isFailsafeOn || LeaderMayUseFailsafe) && mayBeLeftOut,
+            Promise = isReleasedByLeader && Promise is { HasSeenPrimary: true } ? null : Promise,
         };
     }
 
