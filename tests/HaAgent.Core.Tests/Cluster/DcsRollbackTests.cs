@@ -1,4 +1,5 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Lease;
@@ -143,6 +144,40 @@ public class DcsRollbackTests
         bool IsRejected(ClusterState cluster) =>
             node.View.State.IsConfigRolledBack(cluster, node.View.Settings, node.View.Self, node.View.At);
     }
+
+    [Theory]
+    [InlineData(40, true)]
+    [InlineData(60, false)]
+    public void FormerStandbyClusterIsNotPromoted_ByAnOlderConfig(int version, bool isLost)
+    {
+        var node = new ObservedNode(Given.Replica().InStandbyCluster().WithCluster(c => WithConfigVersion(c, 50)));
+
+        node.RestartAgent(given =>
+            given
+                .WithoutLeader()
+                .WithSettings(s => s with { Standby = null })
+                .WithCluster(c => WithConfigVersion(c, version))
+        );
+        node.RestartAgent(given => given.WithCluster(c => WithConfigVersion(c, 70))); // an unrelated edit
+
+        Assert.Equal(isLost, Eligibility.CheckData(node.View)?.Id == ReasonId.StandbyConfigLost);
+    }
+
+    [Fact]
+    public void FormerStandbyClusterIsNotPromoted_ByAMemberThatMissedTheDemotion()
+    {
+        var witness = Given.CreateMember("c", PostgresRole.Replica) with { HasLostStandbyConfig = true };
+        NodeView view = Given.Replica().WithoutLeader().WithCluster(c => c with { Members = [witness] });
+
+        Assert.Equal(ReasonId.StandbyConfigLost, Eligibility.CheckData(view)?.Id);
+    }
+
+    private static ClusterState WithConfigVersion(ClusterState cluster, int version) =>
+        cluster with
+        {
+            Config = cluster.Config! with { Version = new(version) },
+            ConfigVersion = new(version),
+        };
 
     private static ClusterState Wiped(ClusterState cluster) =>
         ClusterState.Empty with

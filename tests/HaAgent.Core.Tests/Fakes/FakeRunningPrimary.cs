@@ -147,6 +147,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -172,6 +172,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IServerLife
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken) => throw Unexpected();
+
     public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -269,6 +269,62 @@ public class TwoDataCenterTests : ClusterTestBase
         await west.WaitUntilStreamingAsync(lost, LongTimeout);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task StaysReadOnly_WhenDcsIsRestoredFromBeforeTheDemotion(bool hasSavedConfiguration)
+    {
+        var demoted = await StartAsync(
+            new ClusterOptions
+            {
+                Scope = "east",
+                Nodes = 1,
+                LoopWaitSeconds = 2,
+                UseWitness = false,
+            }
+        );
+        var source = new JsonObject { ["host"] = demoted.Configuration.Address, ["port"] = FormatPort(demoted) };
+        var west = await PrepareAsync(
+            new ClusterOptions
+            {
+                Scope = "west",
+                Nodes = 1,
+                Names = ["x"],
+                DcsOverrides = new() { ["standby_cluster"] = source },
+            }
+        );
+        west["x"].Start();
+        var snapshot = Path.Combine(Cluster.RootDirectory, "dcs.snapshot");
+        await Cluster.Dcs.SaveSnapshotAsync(snapshot);
+        await SwapRolesAsync(Cluster, west, await WaitForStandbyLeaderAsync(west));
+        await demoted.KillHostAsync();
+        if (!hasSavedConfiguration)
+        {
+            File.Delete(Path.Combine(demoted.DataDirectory, "patroni.dynamic.json"));
+        }
+
+        await Cluster.Dcs.RestoreSnapshotAsync(snapshot);
+        demoted.Start();
+
+        if (!hasSavedConfiguration)
+        {
+            await WaitForListedProblemAsync(demoted, "this was a standby cluster");
+            await RunCtlAsync(
+                Cluster,
+                "edit-config",
+                "-s",
+                $"standby_cluster={{host: 127.0.0.1, port: {FormatPort(west["x"])}}}"
+            );
+        }
+
+        await Eventually.HoldsAsync("east is a standby cluster again", LongTimeout, async () =>
+            (await Cluster.ReadDcsKeyAsync("config"))!.Value.Contains("standby_cluster", StringComparison.Ordinal)
+        );
+        await west["x"].QueryAsync("CREATE TABLE later ()");
+        await TestCluster.WaitUntilCaughtUpAsync(west["x"], [await WaitForStandbyLeaderAsync(Cluster)], LongTimeout);
+        Assert.Equal(0, CountLogLines(demoted, "promoted self"));
+    }
+
     private Task<TestCluster> StartStandbyClusterAsync(TestNode remote) =>
         StartStandbyClusterAsync(
             new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort }

@@ -163,7 +163,7 @@ internal sealed class SynchronousModeChecker
         foreach (var node in _cluster.Nodes)
         {
             var directory = node.Server.Directory;
-            directory.IsReverted = directory.IsReverted && !directory.Contains(_lastAck ?? ack);
+            directory.IsReverted &= directory.DamagedAt is not null || !directory.Contains(_lastAck ?? ack);
         }
     }
 

@@ -8,6 +8,8 @@ namespace HaAgent.Simulation.Faults;
 /// <summary>Faults that freeze, kill or restart agents, lease guards and whole hosts.</summary>
 internal static class ProcessFaults
 {
+    public static readonly FaultKind HostLoss = new("host lost", 5, LoseHost);
+
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("agent killed", 6, KillAgent),
@@ -23,7 +25,7 @@ internal static class ProcessFaults
         new("guard killed, then agent", 5, KillGuardThenAgent) { MinHits = 80 },
         new("agent frozen, then guard killed", 5, FreezeAgentThenKillGuard),
         new("host frozen", 8, FreezeHost),
-        new("host lost", 5, LoseHost),
+        HostLoss,
         new("agents restarted one by one", 4, RollingRestart),
         new("agent shut down", 7, ShutDownAgent),
         new("wall clock jumps", 4, JumpWallClock),

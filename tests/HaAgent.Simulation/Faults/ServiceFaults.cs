@@ -14,6 +14,7 @@ internal static class ServiceFaults
         new(CrashUnderLoad.Name, 6, CrashUnderLoad.Inject),
         StallFaults.HungPromotion,
         StallFaults.FrozenWalSender,
+        WalDamage.Kind,
         WriteFaults.LongHang,
         WriteFaults.NoSpace,
     ];

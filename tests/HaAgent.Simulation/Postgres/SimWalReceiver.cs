@@ -24,6 +24,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     private TimeSpan _replayCompletesAt;
     private Lsn _replayTarget;
     private bool _isRunning;
+    private bool _isReplayBlocked;
 
     /// <summary>
     /// True while the upstream is on a different timeline with the same ID. PostgreSQL does not detect this: WAL
@@ -65,6 +66,8 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
         }
     }
 
+    private bool IsAtDamagedRecord => Directory.DamagedAt is not null && !_isReplayBlocked;
+
     private SimPostgresServer Server => instance.Server;
 
     private SimDirectory Directory => instance.Server.Directory;
@@ -85,27 +88,49 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// <summary>Hangs the walreceiver until it is killed. Returns false if there is no such process.</summary>
     public bool TryHang() => IsHung = _stream is not null;
 
-    /// <summary>Damages the next record to be replayed. Returns false if no such record has been flushed.</summary>
+    /// <summary>
+    /// Holds up replay, as a long query does, and damages the WAL that arrives in the meantime. The damage stays
+    /// unnoticed until <see cref="UnblockReplay"/>.
+    /// </summary>
+    /// <returns>False if the standby is not streaming.</returns>
     public bool TryDamageWal()
     {
-        if (!_isRunning || Directory.HasPromoteFile || Replayed >= Lsn.Min(Received, Directory.Flushed))
+        if (_stream is null || !instance.AcceptsConnections || Directory.HasPromoteFile)
         {
             return false;
         }
 
-        Server.Log($"the WAL is damaged at {Replayed}");
+        Server.Log($"replay is blocked, and the WAL after {Replayed} is damaged");
         Directory.DamagedAt = Replayed;
-        Directory.IsReverted = Directory.WasReplaced = true;
+        Directory.IsReverted = Directory.WasReplaced = _isReplayBlocked = true;
         return true;
     }
 
-    /// <summary>Returns what the agent finds at the replay LSN once replay can go no further; otherwise null.</summary>
-    /// <remarks>While replay is paused, damage is taken to lie in a later record, so it stays unnoticed.</remarks>
-    public NextWalRecord? ReadNextRecord()
+    /// <summary>
+    /// Lets replay reach the damaged record. Like PostgreSQL, the server then terminates its walreceiver, and rereads
+    /// the same bytes until it is restarted.
+    /// </summary>
+    public void UnblockReplay()
     {
-        var isAtEnd = Directory.DamagedAt is not null || (!IsStreaming && Replayed >= Directory.Written);
-        return isAtEnd && !IsPaused ? new(IsValid: false, Replayed) : null;
+        if (!_isReplayBlocked || !_isRunning)
+        {
+            return;
+        }
+
+        _isReplayBlocked = false;
+        if (Directory.DamagedAt < Received)
+        {
+            Disconnect();
+        }
+        else
+        {
+            Directory.DamagedAt = null; // No WAL has arrived.
+        }
     }
+
+    /// <summary>Returns what the agent finds at the replay LSN once replay can go no further; otherwise null.</summary>
+    public NextWalRecord? ReadNextRecord() =>
+        IsAtDamagedRecord || (!IsStreaming && Replayed >= Directory.Written) ? new(IsValid: false, Replayed) : null;
 
     /// <summary>Reconnects after a change of <c>primary_conninfo</c> or <c>primary_slot_name</c>.</summary>
     public void Reload()
@@ -217,13 +242,6 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
             return;
         }
 
-        if (Directory.DamagedAt is not null)
-        {
-            // PostgreSQL terminates the walreceiver, and rereads the same bytes until it is restarted.
-            Disconnect();
-            return;
-        }
-
         AdvanceReplay();
         _replayTarget = end;
         _replayCompletesAt = World.Time.Now + _random.Milliseconds(0.2, 10);
@@ -246,7 +264,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     private void TryConnect()
     {
-        if (!_isRunning || _stream is not null || Directory.DamagedAt is not null)
+        if (!_isRunning || _stream is not null || IsAtDamagedRecord)
         {
             return;
         }
@@ -270,7 +288,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     private void Establish(SimPostgresServer upstream)
     {
-        if (!_isRunning || _stream is not null || Directory.DamagedAt is not null)
+        if (!_isRunning || _stream is not null || IsAtDamagedRecord)
         {
             return;
         }

@@ -432,8 +432,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<StepResult> TerminateReplayBlockersAsync(CancellationToken cancellationToken) =>
         ResumeReplayAsync(cancellationToken);
 
-    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken) =>
-        ResumeReplayAsync(cancellationToken);
+    public Task<StepResult> EndReplayDelayAsync(CancellationToken cancellationToken)
+    {
+        _context.MonitoredInstance?.Receiver.UnblockReplay();
+        return ResumeReplayAsync(cancellationToken);
+    }
 
     public async Task WakeRecoveryAsync(CancellationToken cancellationToken)
     {

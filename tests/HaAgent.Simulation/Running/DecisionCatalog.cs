@@ -245,6 +245,11 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.BaseBackup>(CloneFromReplica, CloneWithoutLeader, CloneFromRemote),
         .. Kinds<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
+        .. Kinds<JobSpec.ReplayWal>(ReplayingBeforePromotion),
+        .. Kinds<Decision.CancelJob>(ReplayCanceled),
+        .. Kinds<JobSpec.Stop>(FetchingDamagedWal),
+        .. Kinds<Decision.Wait>(WalDamaged, CatchingUpFromReplica, StandbyConfigLost),
+        .. Kinds<Decision.ReleaseLock>(WalDamaged, StandbyConfigLost),
         .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),
         .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind, SkippingIncompleteRecord),
         // OperationFaultTests reaches the decisions of a cutover.

@@ -67,6 +67,12 @@ internal sealed partial class ScenarioRunner
         (@"(\w+)'s PostgreSQL is started manually as a standby", (runner, groups) =>
             StartAsStandby(runner.GetNode(groups[1].Value).Server)
         ),
+        (@"(\w+)'s replay is blocked and its next WAL is damaged", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Instance?.Receiver.TryDamageWal()
+        ),
+        (@"(\w+)'s replay continues", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Instance?.Receiver.UnblockReplay()
+        ),
         (@"(\w+)'s WAL receiver hangs", (runner, groups) => HangWalReceiver(runner.GetNode(groups[1].Value))),
         (@"(\w+)'s PostgreSQL cannot start", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.CannotStart = true

@@ -163,6 +163,7 @@ internal sealed partial class ScenarioRunner
             ["ZooKeeper"] => plan with { Backend = SimBackend.ZooKeeper },
             ["failsafe", "mode"] => plan with { Failsafe = true },
             ["synchronous"] => plan with { SyncMode = "on" },
+            ["two", "synchronous", "standbys"] => plan with { SyncMode = "on", SyncNodeCount = 2 },
             ["strict", "synchronous"] => plan with { SyncMode = "on", IsStrict = true },
             ["quorum"] => plan with { SyncMode = "quorum" },
             ["watchdogs"] => plan with { WatchdogMargin = 5 },

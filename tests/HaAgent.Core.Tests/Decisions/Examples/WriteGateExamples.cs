@@ -6,6 +6,7 @@ using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Core.Tests.Fakes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -115,6 +116,44 @@ internal static class WriteGateExamples
             ReasonId.DataBehind,
             "The leader is lost, and this replica was restored from an older backup",
             WithRestoredData(Candidate())
+        ),
+        Expect<JobSpec.ReplayWal>(
+            ReasonId.ReplayingBeforePromotion,
+            "The winner of an election has not replayed all WAL that it has received",
+            WithUnreplayedWal(
+                Given.Replica("a").WithLease(TimeSpan.Zero).WithLockOrigin(LockOrigin.Election),
+                isDamaged: false
+            )
+        ),
+        Expect<CancelJob>(
+            ReasonId.ReplayCanceled,
+            "Another member has taken the lock while this node waited for replay",
+            Given.Replica().WithJob(new JobSpec.ReplayWal(new(new(1), Given.DefaultLsn)))
+        ),
+        Expect<Wait>(
+            ReasonId.WalDamaged,
+            "The leader is lost, and no other member has the WAL that is damaged on this replica",
+            WithUnreplayedWal(Candidate(), isDamaged: true)
+        ),
+        Expect<JobSpec.Stop>(
+            ReasonId.FetchingDamagedWal,
+            "A replica has reached a damaged WAL record",
+            WithUnreplayedWal(Given.Replica(), isDamaged: true)
+        ),
+        Expect<JobSpec.Stop>(
+            ReasonId.FetchingDamagedWal,
+            "A standby leader has reached a damaged WAL record",
+            WithUnreplayedWal(Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster(), isDamaged: true)
+        ),
+        Expect<Wait>(
+            ReasonId.CatchingUpFromReplica,
+            "A replica needs WAL from before the leader was rebuilt",
+            BehindOldestWalOfLeader()
+        ),
+        Expect<Wait>(
+            ReasonId.StandbyConfigLost,
+            "The DCS was restored from before the cluster became a standby cluster",
+            Candidate().WithState(s => s.With(new() { Record = new() { HasLostStandbyConfig = true } }))
         ),
         Expect<Wait>(
             ReasonId.DataUnverified,
@@ -299,4 +338,32 @@ internal static class WriteGateExamples
                 }
             )
         );
+
+    private static Given WithUnreplayedWal(Given given, bool isDamaged) =>
+        given.With(view =>
+        {
+            var sql = view.Sql()! with
+            {
+                Received = new(ObservedNode.StartLsn),
+                NextRecord = isDamaged ? new(IsValid: false, Given.DefaultLsn) : null,
+            };
+            return view with
+            {
+                Postgres = view.Postgres with { Sql = sql },
+                State = view.State with { Data = view.State.Data.WithProbe(sql, view.At) },
+            };
+        });
+
+    private static Given BehindOldestWalOfLeader()
+    {
+        var facts = new DivergenceFacts
+        {
+            Local = new(new(1), Given.DefaultLsn),
+            LocalInRecovery = true,
+            LeaderTimeline = new(1),
+            LeaderOldestLsn = new(0x9000000),
+        };
+        var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
+        return Given.Replica().WithState(s => StateAfter.Job(s, check, new JobResult.DivergenceChecked(facts)));
+    }
 }
