@@ -359,7 +359,8 @@ public sealed partial record NodeState
 
         // The leader's member key may be missing for a moment.
         var upstream = view.GetUpstream();
-        return view.GetLeaderUpstream() is null || upstream is { IsTemporary: true } ? record.Upstream : upstream;
+        var isTransitional = view.IsLeaderStillReplaying() || upstream is { IsTemporary: true };
+        return view.GetLeaderUpstream() is null || isTransitional ? record.Upstream : upstream;
     }
 
     private Timeline GetLastLeaderTimeline(NodeView view, NodeRecord record, ClusterState cluster)

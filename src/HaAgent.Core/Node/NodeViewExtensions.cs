@@ -291,8 +291,18 @@ internal static class NodeViewExtensions
             return new Upstream(source.Name, url);
         }
 
-        return view.GetCatchUpSource(cluster) ?? view.GetLeaderUpstream();
+        // Streaming begins at the start of a segment, so damaged WAL of the leader would overwrite intact local WAL.
+        return view.GetCatchUpSource(cluster) ?? (view.IsLeaderStillReplaying() ? null : view.GetLeaderUpstream());
     }
+
+    /// <summary>
+    /// Returns whether a new leader has yet to show that it can replay its WAL, by reserving a timeline ID or by
+    /// publishing its promotion.
+    /// </summary>
+    public static bool IsLeaderStillReplaying(this NodeView view) =>
+        view.Settings.Standby is null
+        && view.Cluster is { LeaderMember: { Role: PostgresRole.Replica } leader } cluster
+        && cluster.Timelines.Highest <= Model.Values.Timeline.Max(leader.Timeline, cluster.ClusterTimeline);
 
     /// <summary>
     /// Returns the replica from which to fetch WAL that no leader can supply, or null. The replicas that are ahead are

@@ -118,7 +118,8 @@ internal static class ReplicaRules
             return new Wait(new Reason(ReasonId.CatchingUpFromReplica, new Facts { Node = replica.Name }));
         }
 
-        var reasonId = view.IsPaused() || view.GetUpstream() is not null ? ReasonId.Following : ReasonId.NotStreaming;
+        var isFollowing = view.IsPaused() || view.IsLeaderStillReplaying() || view.GetUpstream() is not null;
+        var reasonId = isFollowing ? ReasonId.Following : ReasonId.NotStreaming;
         var reason = new Reason(reasonId, new Facts { Node = view.LeaderName() });
         return new Wait(reason, WantedSlots.GetCopyDeadline(view));
     }
