@@ -211,8 +211,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
     {
         switch (reason)
         {
-            case DiscardReason.CreationFailed
-                when context.CreationMarker.Exists && !context.CreationMarker.ServerHasAcceptedConnections:
+            case DiscardReason.CreationFailed when context.CreationMarker.Exists && !MayHoldClientData():
                 Remove("its creation failed");
                 break;
             case DiscardReason.CreationFailed:
@@ -231,6 +230,18 @@ internal sealed class DataDirectoryManager(ServerContext context)
                 break;
         }
     }
+
+    /// <summary>Returns whether a server has run in the directory that the creation marker calls incomplete.</summary>
+    /// <remarks>
+    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
+    /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
+    /// </remarks>
+    private bool MayHoldClientData() =>
+        context.CreationMarker.ServerHasAcceptedConnections
+        || (
+            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false }
+            && File.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
+        );
 
     /// <summary>
     /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as

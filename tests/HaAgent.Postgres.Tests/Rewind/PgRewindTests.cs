@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.State.Repair;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
@@ -259,6 +260,20 @@ public class PgRewindTests
         );
 
         await FollowAsync(b, a);
+    }
+
+    [Fact]
+    public async Task KeepsUsedData_WhenCreationMarkerIsLeftOver()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        new CreationMarker(a.Options).Write("basebackup");
+
+        TestServer.AssertSucceeded(
+            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+        );
+
+        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
     }
 
     [Fact]
