@@ -45,7 +45,7 @@ internal sealed class ReplayConflictResolver(ServerContext context, ServerMonito
     }
 
     public Task<StepResult> TerminateBlockersAsync(CancellationToken stopping) =>
-        StepRunner.RunAsync(context, "terminating the sessions that block replay", logOnlyFailure: true, async () =>
+        StepRunner.RunSqlAsync(context, "terminating the sessions that block replay", logOnlyFailure: true, async () =>
         {
             await using var session = await context.ConnectAsync(QueryTimeout, stopping);
             foreach (var row in await session.QueryAsync(PostgresQueries.TerminateReplayBlockers))

@@ -21,7 +21,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     public async Task<StepResult> RunAsync(string names, CancellationToken cancellationToken)
     {
         string? overrideError = null;
-        var result = await StepRunner.RunAsync(
+        var result = await StepRunner.RunSqlAsync(
             context,
             "changing " + SyncStandbyNamesSetting.Parameter,
             logOnlyFailure: true,

@@ -123,7 +123,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
                 var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
                 if (!result.Succeeded)
                 {
-                    if (result.Detail != _lastError)
+                    if (!result.IsInterrupted && result.Detail != _lastError)
                     {
                         SyncLog.StandbyNamesNotSet(loop.Logger, result.Detail);
                     }
