@@ -308,7 +308,7 @@ public class TwoDataCenterTests : ClusterTestBase
 
         if (!hasSavedConfiguration)
         {
-            await WaitForListedProblemAsync(demoted, "this was a standby cluster");
+            await WaitForListedProblemAsync(demoted, "refusing to become primary: this was a standby cluster");
             await RunCtlAsync(
                 Cluster,
                 "edit-config",
