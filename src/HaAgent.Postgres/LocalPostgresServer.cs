@@ -270,7 +270,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _waiter.WaitForExitAsync(deadline, cancellationToken);
 
     public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
-        Task.Run(() => _waiter.WaitForNoClientsAsync(deadline, cancellationToken), CancellationToken.None);
+        _waiter.WaitForNoClientsAsync(deadline, cancellationToken);
 
     public Task<bool> WaitForControlStateAsync(
         ImmutableArray<ControlState> states,

@@ -67,7 +67,8 @@ public interface IServerLifecycle : IServerProbe
     Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Waits until no client backend is left or the postmaster has exited. Reads <c>/proc</c> and uses no SQL.
+    /// Waits until no process is left that could acknowledge a commit. Call this right after requesting a shutdown.
+    /// Reads <c>/proc</c> and runs no SQL.
     /// </summary>
     /// <returns>False if the deadline passes first.</returns>
     Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken);

@@ -333,6 +333,9 @@ public sealed record WalSender(
     /// <summary>The replication slot that the connection holds; null if it holds none.</summary>
     public string? Slot { get; init; }
 
+    /// <summary>Whether the connection is known to have no database, so that it can never run SQL.</summary>
+    public bool IsPhysical { get; init; }
+
     public Lsn Written { get; init; }
     public Lsn Replayed { get; init; }
 

@@ -1,58 +1,46 @@
 namespace HaAgent.Postgres.Control;
 
 /// <summary>Classifies server processes by the process titles that PostgreSQL 13 to 19 set.</summary>
+/// <remarks>
+/// A title has the form <c>postgres: [cluster name: ]description</c>. The description of a session begins with the
+/// names of its role and database, which can imitate any other process. PostgreSQL then appends the client's address,
+/// as <c>[local]</c> or <c>host(port)</c>, which a client cannot suppress. The parameter <c>clusterName</c> is always
+/// the server's <c>cluster_name</c>.
+/// </remarks>
 internal static class BackendTitle
 {
     private const string Prefix = "postgres: ";
+    private const string AutovacuumWorker = "autovacuum worker";
 
-    private static readonly string[] AuxiliaryTitles =
+    /// <summary>In a title, each of these names may be followed by the process's current activity.</summary>
+    private static readonly string[] AuxiliaryNames =
     [
-        "background writer",
-        "walwriter",
-        "wal writer",
+        "archiver",
         "autovacuum launcher",
-        "logical replication launcher",
-        "stats collector",
+        AutovacuumWorker,
+        "background writer",
+        "checkpointer",
+        "io worker",
         "logger",
-        "walsummarizer",
+        "logical replication launcher",
+        "parallel worker for PID",
+        "slotsync worker",
+        "startup",
+        "stats collector",
         "wal summarizer",
-    ];
-
-    /// <summary>
-    /// Titles that may be followed by the process's current activity. The activity is absent if the process is idle or
-    /// <c>update_process_title</c> is off.
-    /// </summary>
-    private static readonly string[] AuxiliaryPrefixes =
-    [
-        "startup ",
-        "archiver ",
-        "walreceiver ",
-        "walsender ",
-        "autovacuum worker ",
-        "parallel worker for PID ",
-        "io worker ",
-        "slotsync worker ",
-        "logical replication worker ",
-        "logical replication apply worker ",
-        "logical replication parallel apply worker ",
-        "logical replication tablesync worker ",
-        "logical replication sequencesync worker ",
-        "checkpointer ",
+        "wal writer",
+        "walreceiver",
+        "walsummarizer",
+        "walwriter",
     ];
 
     /// <summary>Whether the title belongs to the startup process, which replays WAL.</summary>
-    public static bool IsStartup(string title, string clusterName)
-    {
-        const string Name = "startup";
-        return title == $"{Prefix}{Name}"
-            || title == $"{Prefix}{clusterName}: {Name}"
-            || title.Contains($": {Name} recovering ", StringComparison.Ordinal)
-            || title.Contains($": {Name} waiting for ", StringComparison.Ordinal);
-    }
+    public static bool IsStartup(string title, string clusterName) => IsProcess(title, clusterName, "startup");
 
-    public static bool IsCheckpointer(string title, string clusterName) => HasName(title, clusterName, "checkpointer");
+    public static bool IsCheckpointer(string title, string clusterName) =>
+        IsProcess(title, clusterName, "checkpointer");
 
-    public static bool IsWalReceiver(string title, string clusterName) => HasName(title, clusterName, "walreceiver");
+    public static bool IsWalReceiver(string title, string clusterName) => IsProcess(title, clusterName, "walreceiver");
 
     /// <summary>
     /// Whether the title belongs to a walsender but has no LSN, as with <c>update_process_title = off</c>.
@@ -61,44 +49,41 @@ internal static class BackendTitle
         title.Contains(": walsender ", StringComparison.Ordinal)
         && !title.Contains(" streaming ", StringComparison.Ordinal);
 
-    /// <summary>
-    /// Whether the title belongs to a client backend. A server process with an unrecognized description counts as a
-    /// client, because it may be able to write.
-    /// </summary>
+    /// <summary>Whether the title belongs to a built-in process that acknowledges no commits.</summary>
+    public static bool IsAuxiliary(string title, string clusterName)
+    {
+        var description = GetDescription(title, clusterName);
+        return !HasClientAddress(description) && Array.Exists(AuxiliaryNames, name => HasName(description, name));
+    }
+
+    /// <summary>Whether a shutdown appears to wait for this process before it stops the walsenders.</summary>
     /// <remarks>
-    /// A title has the form <c>postgres: [cluster name: ]description</c>. A walsender is not a client: it must keep
-    /// running during a shutdown, and accepts no new commands once the shutdown has begun.
+    /// A session can have the title of a walsender, so fencing uses <see cref="PossibleWriters"/> instead.
     /// </remarks>
-    /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
-    public static bool IsClient(string title, string clusterName)
+    public static bool IsClient(string title, string clusterName) =>
+        GetDescription(title, clusterName) is { Length: > 0 } description
+        && !IsAuxiliary(title, clusterName)
+        && !HasName(description, "walsender");
+
+    private static bool IsProcess(string title, string clusterName, string name)
     {
-        if (!title.StartsWith(Prefix, StringComparison.Ordinal))
-        {
-            return false; // This is the postmaster, a new child that has no client yet, or an archive command.
-        }
+        var description = GetDescription(title, clusterName);
+        var containsDatabaseName = HasClientAddress(description) || HasName(description, AutovacuumWorker);
 
-        var description = title[Prefix.Length..].TrimEnd();
-        if (IsAuxiliary(description))
-        {
-            return false;
-        }
-
-        var clusterPrefix = clusterName + ": ";
-        return !(
-            clusterName.Length > 0
-            && description.StartsWith(clusterPrefix, StringComparison.Ordinal)
-            && IsAuxiliary(description[clusterPrefix.Length..])
-        );
+        // An adopted server may have another cluster name until its restart. The description then begins with it.
+        return !containsDatabaseName && HasName(description.Split(": ")[^1], name);
     }
 
-    private static bool HasName(string title, string clusterName, string name) =>
-        $"{title} ".StartsWith($"{Prefix}{name} ", StringComparison.Ordinal)
-        || $"{title} ".StartsWith($"{Prefix}{clusterName}: {name} ", StringComparison.Ordinal);
-
-    private static bool IsAuxiliary(string description)
+    /// <summary>Returns an empty string for the postmaster, and for a child that has not set its title yet.</summary>
+    private static string GetDescription(string title, string clusterName)
     {
-        var padded = description + ' ';
-        return Array.Exists(AuxiliaryTitles, name => description == name)
-            || Array.Exists(AuxiliaryPrefixes, prefix => padded.StartsWith(prefix, StringComparison.Ordinal));
+        string[] prefixes = [$"{Prefix}{clusterName}: ", Prefix];
+        var prefix = Array.Find(prefixes, candidate => title.StartsWith(candidate, StringComparison.Ordinal));
+        return prefix is null ? "" : title[prefix.Length..];
     }
+
+    private static bool HasClientAddress(string description) => description.AsSpan().ContainsAny('[', '(');
+
+    private static bool HasName(string description, string name) =>
+        $"{description} ".StartsWith($"{name} ", StringComparison.Ordinal);
 }

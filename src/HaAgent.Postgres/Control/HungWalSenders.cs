@@ -41,7 +41,7 @@ internal static class HungWalSenders
     public static bool IsWalSender(ProcEntry child) => child.Title.Contains("walsender ", StringComparison.Ordinal);
 
     private static Lsn ParseLsn(ProcEntry sender) =>
-        sender.Title.IndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var index
+        sender.Title.LastIndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var index
         && Lsn.TryParse(sender.Title[(index + Streaming.Length)..].Trim(), out var position)
             ? position
             : Lsn.Unknown;

@@ -185,23 +185,22 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Whether any client backend exists. Checks the postmaster's children first, which is cheap, and then all
+    /// Whether any server process matches. Checks the postmaster's children first, which is cheap, and then all
     /// processes.
     /// </summary>
-    public bool HasClientBackends(string clusterName)
+    public bool HasProcess(Predicate<ProcEntry> matches)
     {
-        if (GetChildTitles().Exists(title => BackendTitle.IsClient(title, clusterName)))
+        if (
+            _state.Process is ServerProcess.Running { Pid: var parent }
+            && ProcFs.ListChildren(parent).Exists(pid => matches(new ProcEntry(pid, parent, ProcScan.GetTitle(pid))))
+        )
         {
             return true;
         }
 
         // Backends of a killed postmaster may still be running. Find them by their working directory.
-        return FindServerProcesses().Exists(serverProcess => BackendTitle.IsClient(serverProcess.Title, clusterName));
+        return FindServerProcesses().Exists(matches);
     }
-
-    /// <summary>Returns the titles of the postmaster's children, or an empty list if there is no postmaster.</summary>
-    public List<string> GetChildTitles() =>
-        _state.Process is ServerProcess.Running running ? ProcScan.GetChildTitles(running.Pid) : [];
 
     /// <summary>Returns the postmaster's children, or an empty list if there is no postmaster.</summary>
     public List<ProcEntry> GetChildren() =>
@@ -215,9 +214,9 @@ internal sealed class Postmaster : IDisposable
             : [];
 
     /// <summary>Returns the PID of the checkpointer, or null if there is none.</summary>
-    public int? FindCheckpointer() =>
+    public int? FindCheckpointer(string clusterName) =>
         GetChildren()
-            .Where(child => child.Title.Contains(": checkpointer", StringComparison.Ordinal))
+            .Where(child => BackendTitle.IsCheckpointer(child.Title, clusterName))
             .Select(child => (int?)child.Pid)
             .FirstOrDefault();
 

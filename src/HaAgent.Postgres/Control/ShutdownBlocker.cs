@@ -33,10 +33,7 @@ internal static class ShutdownBlocker
 
         // Check whether the shutdown checkpoint is done. Before PostgreSQL 18, the checkpointer exits after that
         // checkpoint. Since version 18 it exits last, so only the control file shows that the checkpoint is done.
-        if (
-            state is ControlState.ShutDown
-            || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal))
-        )
+        if (state is ControlState.ShutDown || !titles.Any(title => BackendTitle.IsCheckpointer(title, clusterName)))
         {
             var processes = FindTitles(titles, Archiver).Concat(FindTitles(titles, WalSender));
             return new(ShutdownStage.LastProcesses, unarchivedSegments, string.Join(", ", processes));

@@ -59,7 +59,7 @@ internal sealed class ServerCommands(ServerContext context)
         for (var wait = FirstCheckpointSampleDelay; ; wait = CheckpointStallTimeout)
         {
             await TaskWait.WaitForAnyAsync(context.Clock, wait, CancellationToken.None, checkpoint);
-            if (checkpoint.IsCompleted || context.Postmaster.FindCheckpointer() is not { } pid)
+            if (checkpoint.IsCompleted || context.Postmaster.FindCheckpointer(context.Options.Scope) is not { } pid)
             {
                 return true;
             }

@@ -53,7 +53,10 @@ internal sealed class ServerWaiter(ServerContext context)
     /// </remarks>
     public async Task<bool> WaitForNoClientsAsync(Instant deadline, CancellationToken cancellationToken)
     {
-        while (context.Postmaster.HasClientBackends(context.Options.Scope))
+        // Take the probe result before leaving the caller's thread, because the shutdown makes the next probe fail.
+        var writers = new PossibleWriters(context.Options.Scope, context.Readings.Latest.Sql, context.Clock);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        while (context.Postmaster.HasProcess(writers.Includes))
         {
             if (context.Now >= deadline)
             {
@@ -101,7 +104,9 @@ internal sealed class ServerWaiter(ServerContext context)
                 state,
                 unarchivedSegments
             );
-            return state != ControlState.ShutDown && context.Postmaster.FindCheckpointer() is { } checkpointer
+            return
+                state != ControlState.ShutDown
+                && context.Postmaster.FindCheckpointer(context.Options.Scope) is { } checkpointer
                 ? wait with
                 {
                     WrittenMebibytes = ProcScan.GetBytesWritten(checkpointer) >> 20,

@@ -29,6 +29,8 @@ internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, 
 /// </remarks>
 internal static class ProcScan
 {
+    private const double TicksPerSecond = 100; // USER_HZ, fixed for user space on every Linux architecture in use
+
     /// <summary>
     /// Returns the PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical
     /// paths).
@@ -94,9 +96,10 @@ internal static class ProcScan
     public static List<int> FindChildren(int parent) =>
         [.. ProcFs.EnumeratePids().Where(pid => ProcFs.GetParentPid(pid) == parent)];
 
-    /// <summary>Returns the titles of a process's children.</summary>
-    public static List<string> GetChildTitles(int pid) =>
-        [.. ProcFs.ListChildren(pid).Select(GetTitle).Where(title => title.Length > 0)];
+    /// <summary>Returns the time since a running process was started. It may be up to 10 ms too long.</summary>
+    public static TimeSpan GetAge(int pid) =>
+        TimeSpan.FromTicks(LinuxClock.Nanoseconds(LinuxClock.Boottime) / TimeSpan.NanosecondsPerTick)
+        - TimeSpan.FromSeconds(ProcFs.GetStartTicks(pid) / TicksPerSecond);
 
     /// <summary>
     /// Returns the process's start time in seconds since the epoch, or null if the process has exited. The time is
@@ -104,7 +107,6 @@ internal static class ProcScan
     /// </summary>
     public static double? GetStartTime(int pid)
     {
-        const double TicksPerSecond = 100; // USER_HZ, fixed for user space on every Linux architecture in use
         var boot = File.ReadLines("/proc/stat")
             .Select(line => line.Split(' '))
             .FirstOrDefault(line => line[0] == "btime");

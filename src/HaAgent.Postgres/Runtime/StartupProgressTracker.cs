@@ -28,8 +28,7 @@ internal sealed partial class StartupProgressTracker
     {
         // The checkpointer does the work at the end of crash recovery, and the postmaster does it before recovery.
         var workers = children.FindAll(child =>
-            BackendTitle.IsStartup(child.Title, clusterName)
-            || child.Title.Contains(": checkpointer", StringComparison.Ordinal)
+            BackendTitle.IsStartup(child.Title, clusterName) || BackendTitle.IsCheckpointer(child.Title, clusterName)
         );
         var activities = workers
             .Select(worker => worker.Pid)

@@ -102,7 +102,8 @@ internal static class PostgresQueries
                checkpointer.is_idle,
                (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state,
                        sync_state, sync_priority, flush_lsn::text, write_lsn::text, replay_lsn::text,
-                       (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid)))::text
+                       (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid),
+                       (SELECT datid IS NULL AND w.state <> 'startup' FROM pg_stat_get_activity(w.pid))))::text
                   FROM pg_stat_replication w
                  WHERE (state = 'startup' AND application_name IN ({OwnApplicationNames})) IS NOT TRUE),
                (SELECT json_agg(json_build_array(slot_name, slot_type, active, restart_lsn::text,

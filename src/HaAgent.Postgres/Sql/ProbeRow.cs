@@ -87,6 +87,7 @@ internal static class ProbeRow
             Written = ReadLsn(entry[8]),
             Replayed = ReadLsn(entry[9]),
             Slot = ReadString(entry[10]),
+            IsPhysical = entry[11].ValueKind == JsonValueKind.True,
         });
 
     private static WalSenderState ParseWalSenderState(string? text) =>

@@ -19,6 +19,9 @@ public class BackendTitleTests
     [InlineData("postgres: demo: io worker ", false)]
     [InlineData("postgres: demo: walsender ", false)]
     [InlineData("postgres: demo: io workers app [local] idle", true)]
+    [InlineData("postgres: demo: archiver app 10.0.0.1(5) COMMIT", true)]
+    [InlineData("postgres: demo: autovacuum worker [local]", true)]
+    [InlineData("postgres: demo: logical replication apply worker for subscription 16400", true)]
     [InlineData("postgres: demo: pg_cron launcher", true)]
     [InlineData("/usr/lib/postgresql/15/bin/postgres -D /data", false)]
     public void TreatsClientsAndUnknownProcessesAsClients(string title, bool isClient) =>
@@ -30,6 +33,9 @@ public class BackendTitleTests
     [InlineData("postgres: startup recovering 000000010000000000000003", true)]
     [InlineData("postgres: demo: startup waiting for 000000010000000000000003", true)]
     [InlineData("postgres: demo: startup app 127.0.0.1(38684) idle", false)]
+    [InlineData("postgres: demo: startup recovering [local] idle", false)]
+    [InlineData("postgres: demo: autovacuum worker app: startup", false)]
+    [InlineData("postgres: 15/main: startup recovering 000000010000000000000003", true)]
     [InlineData("postgres: demo: walreceiver", false)]
     public void RecognizesStartupProcess(string title, bool isStartup) =>
         Assert.Equal(isStartup, BackendTitle.IsStartup(title, "demo"));

@@ -38,7 +38,8 @@ public class PromotionWakeUpTests
             TestServer.WaitTimeout,
             () =>
                 !ProcScan
-                    .GetChildTitles(a.Pid)
+                    .FindChildren(a.Pid)
+                    .ConvertAll(ProcScan.GetTitle)
                     .Exists(title => title.Contains("walreceiver", StringComparison.Ordinal)),
             TestServer.Cancellation
         );

@@ -73,7 +73,8 @@ public class StandbyWithMissingWalTests
             () =>
                 PostmasterPidFile.TryRead(b.Options.DataDirectory) is { } file
                 && ProcScan
-                    .GetChildTitles(file.Pid)
+                    .FindChildren(file.Pid)
+                    .ConvertAll(ProcScan.GetTitle)
                     .Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)),
             TestServer.Cancellation
         );
@@ -152,7 +153,8 @@ public class StandbyWithMissingWalTests
             TestServer.WaitTimeout,
             () =>
                 ProcScan
-                    .GetChildTitles(b.Pid)
+                    .FindChildren(b.Pid)
+                    .ConvertAll(ProcScan.GetTitle)
                     .Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)),
             TestServer.Cancellation
         );
