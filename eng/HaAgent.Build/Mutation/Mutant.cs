@@ -4,13 +4,21 @@ using HaAgent.Build.Common;
 
 namespace HaAgent.Build.Mutation;
 
-/// <summary>A deliberate bug in the product that the simulator must detect. See <c>eng/mutants.txt</c>.</summary>
+/// <summary>A deliberate bug that the simulator or a test must detect. See <c>eng/mutants.txt</c>.</summary>
 /// <param name="Invariants">The comma-separated invariants whose violation counts as detection.</param>
 /// <param name="Seed">A simulation seed that has detected the bug before, or null if none is recorded.</param>
 internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string Invariants, int? Seed)
 {
     /// <summary>The scenario that detects the bug, relative to the repository; null if random histories do.</summary>
     public string? Scenario { get; init; }
+
+    /// <summary>
+    /// The full name of a test method that must fail, for code that the simulator replaces; otherwise null.
+    /// </summary>
+    public string? Test { get; init; }
+
+    /// <summary>The project in <c>tests</c> whose executable detects the bug.</summary>
+    public string Detector => Test is null ? "HaAgent.Simulation" : $"{Test.Split(".Tests.")[0]}.Tests";
 
     public static IReadOnlyList<Mutant> ReadAll()
     {
@@ -37,11 +45,12 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
                     GetField(p + "becomes")
                 )),
             ],
-            GetField("invariants"),
+            fields.ContainsKey("test") ? "" : GetField("invariants"),
             fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null
         )
         {
             Scenario = fields.GetValueOrDefault("scenario"),
+            Test = fields.GetValueOrDefault("test"),
         };
 
         string GetField(string key) =>

@@ -9,15 +9,13 @@ namespace HaAgent.Build.Mutation;
 
 /// <summary>
 /// Builds each mutant (a deliberate bug) in a copy of the sources, and checks that the simulator detects it with some
-/// seed from 1 to 1,000, or with a given scenario.
+/// seed from 1 to 1,000, or with a given scenario. A mutant can name a test that must fail instead.
 /// </summary>
 internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
 {
     private const int MaxHistories = 1000;
-    private const string Simulator = "HaAgent.Simulation";
 
     private static readonly string SourceCopy = Path.Join(Paths.Artifacts, "mutants");
-    private static readonly string Project = Path.Join(SourceCopy, "tests", Simulator);
     private static readonly string Mutated = Path.Join(SourceCopy, "mutated");
 
     // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
@@ -32,7 +30,11 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         var mutants = SelectMutants(names);
         CopySources();
         await using var dotnet = new DotNet(idlePriority);
-        await dotnet.CompileAsync(["build", Project, .. BuildOptions], cancellation);
+        foreach (var project in mutants.Select(GetDetectorProject).Distinct())
+        {
+            await dotnet.CompileAsync(["build", project, .. BuildOptions], cancellation);
+        }
+
         var outcomes = new List<TestOutcome>();
         foreach (var mutant in mutants)
         {
@@ -41,6 +43,8 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
         summary.Add("mutants", outcomes, stopwatch.Elapsed);
     }
+
+    private static string GetDetectorProject(Mutant mutant) => Path.Join(SourceCopy, "tests", mutant.Detector);
 
     private static List<Mutant> SelectMutants(IReadOnlyList<string> names)
     {
@@ -56,10 +60,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     private static void CopySources()
     {
         Paths.DeleteDirectory(SourceCopy);
-        var files = Paths
-            .GetSourceFiles("src", "eng", $"tests/{Simulator}")
-            .Concat(Paths.BuildSettings)
-            .Append(Path.Join(Paths.Root, "tests/Directory.Build.props"));
+        var files = Paths.GetSourceFiles("src", "eng", "tests").Concat(Paths.BuildSettings);
         foreach (var file in files)
         {
             var copy = Path.Join(SourceCopy, Paths.ToRelative(file));
@@ -84,11 +85,12 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
     }
 
-    /// <summary>Copies the unchanged simulator, and replaces the assemblies that the mutant changes.</summary>
+    /// <summary>Copies the unchanged simulator or tests, and replaces the assemblies that the mutant changes.</summary>
     private async Task BuildAsync(Mutant mutant, DotNet dotnet)
     {
         Directory.CreateDirectory(Mutated);
-        Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(Paths.GetExecutable(Project))!), CopyToMutated);
+        var detector = Paths.GetExecutable(GetDetectorProject(mutant));
+        Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(detector)!), CopyToMutated);
         try
         {
             foreach (var edit in mutant.Edits)
@@ -118,13 +120,24 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     private static void CopyToMutated(string file) =>
         File.Copy(file, Path.Join(Mutated, Path.GetFileName(file)), overwrite: true);
 
-    /// <summary>Returns a description of the scenario or seed that detects the mutant.</summary>
+    /// <summary>Returns a description of the test, scenario or seed that detects the mutant.</summary>
     /// <exception cref="BuildException">The mutant is not detected.</exception>
     private async Task<string> DetectAsync(Mutant mutant)
     {
+        if (mutant.Test is { } test)
+        {
+            return await RunDetectorAsync(mutant, ["-noColor", "-method", test], FailedAssertion()) is null
+                ? throw new BuildException($"{test} has passed, was skipped, or does not exist.")
+                : test;
+        }
+
         if (mutant.Scenario is { } scenario)
         {
-            var violation = await SimulateAsync(mutant, ["--scenario", Path.Join(Paths.Root, scenario)], Violation());
+            var violation = await RunDetectorAsync(
+                mutant,
+                ["--scenario", Path.Join(Paths.Root, scenario)],
+                Violation()
+            );
             return mutant.Invariants.Split(',').Contains(violation?.Groups["invariant"].Value)
                 ? Path.GetFileName(scenario)
                 : throw new BuildException($"{scenario} violated none of: {mutant.Invariants}.");
@@ -157,20 +170,20 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             "--invariants",
             mutant.Invariants,
         ];
-        return (await SimulateAsync(mutant, arguments, FailedSeed()))?.Groups["seed"].Value;
+        return (await RunDetectorAsync(mutant, arguments, FailedSeed()))?.Groups["seed"].Value;
     }
 
-    /// <summary>Runs the simulator. Returns null if it succeeds, and otherwise its report of the violation.</summary>
-    /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
-    private async Task<Match?> SimulateAsync(Mutant mutant, string[] arguments, Regex report)
+    /// <summary>Runs the simulator or the test. Returns null if it succeeds, and otherwise its report.</summary>
+    /// <exception cref="BuildException">The program failed without reporting a violation.</exception>
+    private async Task<Match?> RunDetectorAsync(Mutant mutant, string[] arguments, Regex report)
     {
         var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
-            new Invocation(Path.Join(Mutated, Simulator), arguments)
+            new Invocation(Path.Join(Mutated, mutant.Detector), arguments)
             {
                 LogFile = log,
-                IdlePriority = idlePriority,
+                IdlePriority = idlePriority && mutant.Test is null, // Real servers would time out.
                 Timeout = TimeSpan.FromMinutes(60),
             },
             cancellation
@@ -182,11 +195,14 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
         return report.Match(await File.ReadAllTextAsync(log, cancellation)) is { Success: true } match
             ? match
-            : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.ToRelative(log)}.");
+            : throw new BuildException($"{mutant.Detector} exited with code {exitCode}. See {Paths.ToRelative(log)}.");
     }
 
     [GeneratedRegex(@"^failed seeds: (?<seed>\d+)", RegexOptions.Multiline)]
     private static partial Regex FailedSeed();
+
+    [GeneratedRegex(@"\[FAIL\]\s+Assert\.")]
+    private static partial Regex FailedAssertion();
 
     [GeneratedRegex(@"VIOLATION [\d.]+ s: (?<invariant>[^:]+):")]
     private static partial Regex Violation();
