@@ -61,7 +61,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
         );
         var signalFile = Path.Combine(context.DataDirectory, "recovery.signal");
         AtomicFile.WriteData(signalFile, "", context.DataDirectory);
-        var environment = context.BuildServerEnvironment();
+        var environment = context.PrepareServerEnvironment();
         OrphanedTools.Mark(environment, context.Options);
         var pauses = RecoveryTarget.Pauses(recoverySettings);
         var command = new Command(

@@ -61,7 +61,7 @@ internal static class SuperuserPassword
 
         var command = new Command(plan.Configuration.GetToolPath("postgres"), [.. arguments, "template1"])
         {
-            Environment = context.BuildServerEnvironment(),
+            Environment = context.PrepareServerEnvironment(),
             Input = hasPassword ? PostgresQueries.EnsureRole(user, "SUPERUSER LOGIN") + ";\n\n" : "",
         };
         var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);

@@ -130,15 +130,8 @@ internal sealed class Postmaster : IDisposable
     /// <summary>The PID of the last postmaster or single-user backend that exited, or 0 if none has.</summary>
     public int LastExitedPid { get; private set; }
 
-    /// <summary>
-    /// Whether the PID is in use, but not by a server process of this data directory. The PID then belongs to an
-    /// unrelated process, or to a dead postmaster that init has not reaped yet.
-    /// </summary>
-    public bool IsPidUsedByOtherProcess(int pid)
-    {
-        using var handle = PidFd.TryOpen(pid);
-        return handle is not null && !IsServerProcess(pid);
-    }
+    /// <summary>Whether the PID belongs to a running server process of this data directory.</summary>
+    public bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.DirectoryIdentity);
 
     /// <summary>
     /// Signals the postmaster. Returns false if there is none. A single-user backend is never signaled.
@@ -230,8 +223,6 @@ internal sealed class Postmaster : IDisposable
 
     private List<ProcEntry> FindServerProcesses() =>
         ProcScan.FindServerProcesses(_directories, _state.DirectoryIdentity);
-
-    private bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.DirectoryIdentity);
 
     /// <summary>
     /// Records the device and inode of the postmaster's working directory, so that the server's processes are still

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Guard.Linux;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
@@ -54,7 +55,7 @@ internal static class SocketLocks
             }
 
             var path = SocketDirectories.GetSocketPath(directory, port) + Suffix;
-            if (UnixFileSystem.IsReadable(path) && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath]))
+            if (UnixFileSystem.IsReadable(path) && IsStale(path, [options.DataDirectory, realPath]))
             {
                 File.Delete(path);
             }
@@ -66,15 +67,19 @@ internal static class SocketLocks
     /// data directory.
     /// </summary>
     /// <param name="dataDirectoryPaths">The paths of the local data directory, in which no server is running.</param>
-    private static bool IsStale(string[] lines, string[] dataDirectoryPaths)
+    private static bool IsStale(string path, string[] dataDirectoryPaths)
     {
+        var lines = File.ReadAllLines(path);
         if (
             lines.Length < 2
             || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signedPid)
             || signedPid == int.MinValue
         )
         {
-            return false;
+            // A power failure can leave the file incomplete. It is stale unless the kernel lists the socket as open.
+            var socketName = Path.GetFileNameWithoutExtension(path);
+            var openSockets = ProcFs.ReadList(Environment.ProcessId, "net/unix", '\n');
+            return !Array.Exists(openSockets, socket => socket.EndsWith(socketName, StringComparison.Ordinal));
         }
 
         // A running server in another mount namespace may use the same path for its own data directory. That server's

@@ -46,7 +46,7 @@ internal sealed class PostmasterStarter(
 
             if (context.Postmaster.Process is ServerProcess.Running)
             {
-                return await WaitUntilReadyAsync(readyDeadline, () => "", cancellationToken);
+                return await WaitUntilReadyAsync(readyDeadline, staleFile: null, () => "", cancellationToken);
             }
 
             await context.PgCtl.EndLastRequestAsync();
@@ -229,12 +229,13 @@ internal sealed class PostmasterStarter(
             context.Options.Port,
             context.Options
         );
-        var environment = context.BuildServerEnvironment();
+        var environment = context.PrepareServerEnvironment();
         if (Environment.GetEnvironmentVariable("PG_MALLOC_ARENA_MAX") is { Length: > 0 } arenas)
         {
             environment["MALLOC_ARENA_MAX"] = arenas;
         }
 
+        var staleFile = PostmasterPidFile.TryRead(context.DataDirectory);
         var log = LogTail.Begin(context.Options.PostmasterLog);
         List<string> commandLine =
         [
@@ -262,7 +263,7 @@ internal sealed class PostmasterStarter(
             return new StartResult(StartOutcome.DeadlinePassed, "the node was fenced during the start");
         }
 
-        return await WaitUntilReadyAsync(readyDeadline, log.Read, cancellationToken);
+        return await WaitUntilReadyAsync(readyDeadline, staleFile, log.Read, cancellationToken);
     }
 
     /// <summary>Spawns the postmaster and tracks it.</summary>
@@ -283,8 +284,10 @@ internal sealed class PostmasterStarter(
     /// Waits until the PID file reports that the server is ready, or until the postmaster exits. Does not connect to
     /// the server.
     /// </summary>
+    /// <param name="staleFile">The file from before the start. After a reboot, it can have the new server's PID.</param>
     private async Task<StartResult> WaitUntilReadyAsync(
         Instant readyDeadline,
+        PostmasterPidFile? staleFile,
         Func<string> readLog,
         CancellationToken cancellationToken
     )
@@ -303,6 +306,7 @@ internal sealed class PostmasterStarter(
                 PostmasterPidFile.TryRead(context.DataDirectory)
                     is { Status: PostmasterStatus.Ready or PostmasterStatus.Standby } file
                 && file.Pid == running.Pid
+                && file != staleFile
             )
             {
                 return new StartResult(StartOutcome.Running, "");

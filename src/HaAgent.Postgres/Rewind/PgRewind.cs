@@ -302,7 +302,7 @@ internal sealed class PgRewind(
         var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
         environment["PGCLIENTENCODING"] = "SQL_ASCII"; // File names must arrive without conversion.
         environment["PGMAXPROTOCOLVERSION"] = "3.0"; // The relay does not negotiate another version.
-        foreach (var (name, value) in context.BuildServerEnvironment())
+        foreach (var (name, value) in context.PrepareServerEnvironment())
         {
             environment[name] = value;
         }

@@ -56,7 +56,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
         ]);
         var command = new Command(context.Configuration.GetToolPath("postgres"), arguments)
         {
-            Environment = context.BuildServerEnvironment(),
+            Environment = context.PrepareServerEnvironment(),
         };
         var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
         return result.Succeeded ? null : result.ErrorSummary;

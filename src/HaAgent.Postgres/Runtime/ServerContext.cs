@@ -128,14 +128,15 @@ internal sealed class ServerContext : IDisposable
     }
 
     /// <summary>
-    /// Returns the variables that a <c>postgres</c> process needs in addition to the <see cref="CleanEnvironment"/>.
+    /// Ensures that a stale <c>postmaster.pid</c> does not block the next <c>postgres</c> process, and returns the
+    /// variables that this process needs in addition to the <see cref="CleanEnvironment"/>.
     /// </summary>
     /// <remarks>
-    /// The PID in a stale lock file may belong to an unrelated process, or to a dead postmaster that init has not
-    /// reaped yet. PostgreSQL would treat that process as a running server, unless <c>PG_GRANDPARENT_PID</c> declares
-    /// the process to be an ancestor.
+    /// By the time PostgreSQL checks it, the PID in a stale lock file may belong to an unrelated process, a thread or a
+    /// zombie. PostgreSQL would treat each as a running server, unless <c>PG_GRANDPARENT_PID</c> declares it to be an
+    /// ancestor. PostgreSQL still refuses to start while a process is attached to the old shared memory.
     /// </remarks>
-    public Dictionary<string, string> BuildServerEnvironment()
+    public Dictionary<string, string> PrepareServerEnvironment()
     {
         // The WAL receiver would prefer these variables to the host and the password file in primary_conninfo.
         var variables = new Dictionary<string, string> { ["PGHOSTADDR"] = "" };
@@ -147,8 +148,17 @@ internal sealed class ServerContext : IDisposable
             variables["PGPASSWORD"] = "";
         }
 
+        // A power failure can leave the file without a PID, and PostgreSQL never replaces such a file. A server enters
+        // the directory before it creates the file, so the scan finds one that is about to write its PID.
+        var lockFile = Path.Combine(DataDirectory, PostmasterPidFile.Name);
+        var isLockDamaged = File.Exists(lockFile) && PostmasterPidFile.TryRead(DataDirectory) is null;
+        if (isLockDamaged && !Postmaster.HasProcess(_ => true))
+        {
+            File.Delete(lockFile);
+        }
+
         var pid = PostmasterPidFile.TryRead(DataDirectory)?.Pid ?? Postmaster.LastExitedPid;
-        if (pid != 0 && Postmaster.IsPidUsedByOtherProcess(pid))
+        if (pid != 0 && !Postmaster.IsServerProcess(pid))
         {
             variables["PG_GRANDPARENT_PID"] = pid.ToString(System.Globalization.CultureInfo.InvariantCulture);
         }

@@ -50,6 +50,20 @@ public class SocketInDataDirectoryTests
     }
 
     [Fact]
+    public async Task KeepsEmptyLockFile_WhileAnotherServerListensOnItsSocket()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await TestServer.OpenAsync("b");
+        Directory.CreateDirectory(b.Options.DataDirectory);
+        var lockFile = Directory.GetFiles(a.RootDirectory, ".s.PGSQL.*.lock").Single();
+        await File.WriteAllTextAsync(lockFile, "", TestServer.Cancellation);
+
+        SocketLocks.PrepareForStart(a.RootDirectory, a.Options.Port, b.Options);
+
+        Assert.True(File.Exists(lockFile));
+    }
+
+    [Fact]
     public async Task ConnectsThroughAbsoluteDirectory_WhenRelativeOneComesFirst()
     {
         await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
