@@ -1,4 +1,5 @@
 using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Processes;
 
@@ -57,6 +58,20 @@ public static class PostgresProcess
         }
 
         return 0;
+    }
+
+    /// <summary>Kills the commands, such as <c>archive_command</c>, of a server process that has just ended.</summary>
+    /// <remarks>
+    /// Each child of a postmaster leads a process group, which its commands inherit. The kernel does not reuse the PID
+    /// while that group has a member.
+    /// </remarks>
+    public static void KillCommands(int pid)
+    {
+        // For kill(2), -1 means all processes rather than a group.
+        if (pid > 1)
+        {
+            _ = Libc.kill(-pid, Libc.SIGKILL);
+        }
     }
 
     /// <summary>

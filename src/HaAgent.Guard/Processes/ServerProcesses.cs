@@ -40,10 +40,12 @@ public sealed unsafe class ServerProcesses : IDisposable
     private readonly byte[][] _directories;
     private readonly int[] _pids = new int[MaxProcesses];
     private readonly int[] _previousPids = new int[MaxProcesses];
+    private readonly int[] _terminatedPids = new int[MaxProcesses];
     private readonly Func<bool>? _areSignalsAllowed;
     private readonly byte* _entryBuffer = (byte*)NativeMemory.Alloc(EntryBufferSize);
     private readonly byte* _linkBuffer = (byte*)NativeMemory.Alloc(LinkBufferSize);
     private readonly int _procDescriptor;
+    private int _count;
     private int _previousCount;
 
     /// <summary>Opens <c>/proc</c> for scanning.</summary>
@@ -90,6 +92,7 @@ public sealed unsafe class ServerProcesses : IDisposable
             }
         }
 
+        _count = count;
         return _pids.AsSpan(0, count);
     }
 
@@ -132,27 +135,33 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// <returns>Whether SIGKILL was needed.</returns>
     public bool Terminate(long shutdownTimeout)
     {
-        var startedAt = LinuxClock.Nanoseconds(LinuxClock.Boottime);
-        if (SignalPostmaster(PidFd.SigQuit) != 0)
-        {
-            while (LinuxClock.Nanoseconds(LinuxClock.Boottime) - startedAt < shutdownTimeout)
-            {
-                if (IsEmpty())
-                {
-                    return false;
-                }
+        var deadline = LinuxClock.Nanoseconds(LinuxClock.Boottime) + shutdownTimeout;
+        var isShuttingDown = SignalPostmaster(PidFd.SigQuit) != 0;
 
-                Poll.Sleep(PollIntervalMs);
+        // Keep the result of the scan for the postmaster, because commands can outlive these processes.
+        var terminated = _terminatedPids.AsSpan(0, _count);
+        _pids.AsSpan(0, _count).CopyTo(terminated);
+        while (isShuttingDown && LinuxClock.Nanoseconds(LinuxClock.Boottime) < deadline && !IsEmpty())
+        {
+            Poll.Sleep(PollIntervalMs);
+        }
+
+        var needsKill = !IsEmpty();
+        if (needsKill)
+        {
+            Kill();
+        }
+
+        foreach (var pid in terminated)
+        {
+            // A process that is running now may have reused the PID.
+            if (ProcFs.GetStartTicks(pid) == 0 && _areSignalsAllowed?.Invoke() != false)
+            {
+                PostgresProcess.KillCommands(pid);
             }
         }
 
-        if (IsEmpty())
-        {
-            return false;
-        }
-
-        Kill();
-        return true;
+        return needsKill;
     }
 
     /// <summary>
@@ -200,6 +209,7 @@ public sealed unsafe class ServerProcesses : IDisposable
             ProcFs.IsStoppedOrGone(self)
         );
         _ = PostgresProcess.FindPostmaster([self, self]);
+        PostgresProcess.KillCommands(int.MaxValue); // No process can have this PID.
         DirectoryMatch.WarmUp(self);
         _ = TryCaptureDirectoryIdentity(self);
         DirectoryIdentity = default;
@@ -259,7 +269,10 @@ public sealed unsafe class ServerProcesses : IDisposable
             if (pid != excludedPid)
             {
                 foundAny = true;
-                Signal(pid, PidFd.SigKill);
+                if (Signal(pid, PidFd.SigKill))
+                {
+                    PostgresProcess.KillCommands(pid);
+                }
             }
         }
 

@@ -10,10 +10,14 @@ namespace HaAgent.Postgres.Control;
 /// <remarks>This class never reads the data directory. All members are thread-safe and do not block.</remarks>
 internal sealed class Postmaster : IDisposable
 {
+    /// <summary>The environment variable that the server's commands inherit. Its value is the data directory.</summary>
+    public const string MarkerVariable = "HAAGENT_SERVER";
+
     private static readonly TimeSpan OrphanPollInterval = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan BlockedOrphanPollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan OrphanKillTimeout = TimeSpan.FromSeconds(2);
 
+    private readonly string _dataDirectory;
     private readonly KernelEvents _events;
     private readonly TimeProvider _clock;
     private readonly Lock _gate = new();
@@ -33,6 +37,7 @@ internal sealed class Postmaster : IDisposable
             Path.TrimEndingDirectorySeparator(dataDirectory),
             DataDirectoryKey.Resolve(dataDirectory),
         };
+        _dataDirectory = dataDirectory;
         _events = events;
         _clock = clock;
         _state = new State(new ServerProcess.None(Instant.Now(clock)), Tracked: null, Task.CompletedTask);
@@ -356,7 +361,8 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Kills the server processes whose postmaster is gone. A newly started postmaster is not killed.
+    /// Kills the server processes whose postmaster is gone, and then the commands that they have left running. A newly
+    /// started postmaster is not killed.
     /// </summary>
     /// <remarks>
     /// Backends are normally recognized by their title, but a backend that is just starting or exiting has no title of
@@ -365,22 +371,45 @@ internal sealed class Postmaster : IDisposable
     /// <returns>The number of processes found.</returns>
     private int KillOrphans()
     {
-        var orphans = FindServerProcesses()
-            .FindAll(serverProcess =>
-                !IsServerProcess(serverProcess.ParentPid)
-                && (serverProcess.IsChild || ProcScan.IsFork(serverProcess.Pid))
-            );
+        var processes = FindServerProcesses();
+        if (processes.Count == 0)
+        {
+            return ProcFs.EnumeratePids().Where(IsOrphanedCommand).Count(pid => TryKill(pid, IsOrphanedCommand));
+        }
+
+        var orphans = processes.FindAll(serverProcess =>
+            !IsServerProcess(serverProcess.ParentPid) && (serverProcess.IsChild || ProcScan.IsFork(serverProcess.Pid))
+        );
         orphans.ForEach(KillOrphan);
         return orphans.Count;
     }
 
     private void KillOrphan(ProcEntry orphan)
     {
-        using var handle = PidFd.TryOpen(orphan.Pid);
-        if (handle is not null && IsServerProcess(orphan.Pid))
+        // A server that no agent has started lacks the marker, so only the process group identifies its commands.
+        if (TryKill(orphan.Pid, IsServerProcess))
         {
-            handle.Send(PidFd.SigKill);
+            PostgresProcess.KillCommands(orphan.Pid);
         }
+    }
+
+    /// <summary>A killed command does not count, so that one on a hung archive volume delays no failover.</summary>
+    private bool IsOrphanedCommand(int pid)
+    {
+        var belongsToThisUser = ProcScan.GetWorkingDirectory(pid) is not null;
+        if (!belongsToThisUser || ProcScan.IsPostgres(pid) || ProcScan.IsKilledOrGone(pid))
+        {
+            return false;
+        }
+
+        return OrphanedTools.IsMarked(pid, _dataDirectory, [MarkerVariable], runMark: null);
+    }
+
+    /// <summary>Checks the process again after its pidfd is open, because the PID may have been reused.</summary>
+    private static bool TryKill(int pid, Predicate<int> isTarget)
+    {
+        using var handle = PidFd.TryOpen(pid);
+        return handle is not null && isTarget(pid) && handle.Send(PidFd.SigKill);
     }
 
     /// <param name="DirectoryIdentity">

@@ -230,6 +230,7 @@ internal sealed class PostmasterStarter(
             context.Options
         );
         var environment = context.PrepareServerEnvironment();
+        environment[Postmaster.MarkerVariable] = context.DataDirectory;
         if (Environment.GetEnvironmentVariable("PG_MALLOC_ARENA_MAX") is { Length: > 0 } arenas)
         {
             environment["MALLOC_ARENA_MAX"] = arenas;
@@ -284,7 +285,7 @@ internal sealed class PostmasterStarter(
     /// Waits until the PID file reports that the server is ready, or until the postmaster exits. Does not connect to
     /// the server.
     /// </summary>
-    /// <param name="staleFile">The file from before the start. After a reboot, it can have the new server's PID.</param>
+    /// <param name="staleFile">The file from before the start. After a reboot, it can name the new PID.</param>
     private async Task<StartResult> WaitUntilReadyAsync(
         Instant readyDeadline,
         PostmasterPidFile? staleFile,

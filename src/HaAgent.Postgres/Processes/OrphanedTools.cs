@@ -129,7 +129,8 @@ internal static class OrphanedTools
         && ProcFs.ReadList(pid, "cmdline").Any(argument => RefersToDirectory(argument, dataDirectory))
         && DirectoryMatch.SeesSameDirectory(pid, dataDirectory);
 
-    private static bool IsMarked(int pid, string dataDirectory, string[] variables, string? runMark)
+    /// <summary>Whether a process has the mark of the run, or one of the variables set to the directory.</summary>
+    public static bool IsMarked(int pid, string dataDirectory, string[] variables, string? runMark)
     {
         var environment = ProcFs.ReadList(pid, "environ");
         var namesDirectory = variables.Any(variable => environment.Contains($"{variable}={dataDirectory}"));
