@@ -37,6 +37,9 @@ public enum WriteFault
 
     /// <summary>A shutdown that the agent has not requested rejects connections, and has not finished.</summary>
     ShuttingDown,
+
+    /// <summary>Every new login fails with an internal error, for example because shared memory was removed.</summary>
+    LoginsFail,
 }
 
 /// <summary>Classifies and describes write faults.</summary>
@@ -46,8 +49,9 @@ public static class WriteFaultExtensions
     public static bool IsHang(this WriteFault fault) => fault == WriteFault.DiskHung || fault.IsProcessHang();
 
     /// <summary>Returns whether a process hangs although the disk works, so that a restart can end the fault.</summary>
+    /// <remarks>Failing logins are treated as a hang, because their cause can break a clean shutdown too.</remarks>
     public static bool IsProcessHang(this WriteFault fault) =>
-        fault is WriteFault.NoResponse or WriteFault.WalStalled or WriteFault.RecoveryHung;
+        fault is WriteFault.NoResponse or WriteFault.WalStalled or WriteFault.RecoveryHung or WriteFault.LoginsFail;
 
     /// <summary>Returns whether the fault is in the running server, rather than in its disk.</summary>
     public static bool EndsWithRestart(this WriteFault fault) =>
@@ -55,7 +59,7 @@ public static class WriteFaultExtensions
 
     /// <summary>Returns whether the fault keeps read-only clients from connecting too.</summary>
     public static bool BlocksConnections(this WriteFault fault) =>
-        fault is WriteFault.NoResponse or WriteFault.ShuttingDown;
+        fault is WriteFault.NoResponse or WriteFault.ShuttingDown or WriteFault.LoginsFail;
 
     /// <summary>Returns a sentence for the operator, without a final period.</summary>
     public static string Describe(this WriteFault fault, string directory) =>
@@ -68,6 +72,7 @@ public static class WriteFaultExtensions
             WriteFault.WalStalled => "PostgreSQL flushes no WAL although transactions are waiting",
             WriteFault.RecoveryHung => "the WAL receiver or the startup process hangs",
             WriteFault.ShuttingDown => "PostgreSQL rejects connections because of a shutdown from outside the agent",
+            WriteFault.LoginsFail => "PostgreSQL fails every new login with an internal error",
             _ => "the write probe succeeds",
         };
 
@@ -82,6 +87,7 @@ public static class WriteFaultExtensions
             WriteFault.WalStalled => "wal_stalled",
             WriteFault.RecoveryHung => "recovery_hung",
             WriteFault.ShuttingDown => "shutting_down",
+            WriteFault.LoginsFail => "logins_fail",
             _ => "none",
         };
 }

@@ -173,6 +173,9 @@ internal static class ProcScan
     /// <summary>Like <see cref="GetCpuTicks"/>, but counts only the children that the process has reaped.</summary>
     public static long GetExitedChildrenCpuTicks(int pid) => ProcFs.SumStatFields(pid, first: 16, count: 2);
 
+    /// <summary>Returns a counter that grows with each reaped child, even one that has used no clock tick.</summary>
+    public static long GetExitedChildrenPageFaults(int pid) => ProcFs.SumStatFields(pid, first: 11);
+
     /// <summary>Whether the process is running or is waiting for a CPU (state R).</summary>
     public static bool IsRunnable(int pid) => ProcFs.GetState(pid) == 'R';
 

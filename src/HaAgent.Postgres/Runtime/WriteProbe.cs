@@ -22,6 +22,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
 
     private Task<WriteFault>? _diskCheck;
     private ServerProcess? _probedProcess;
+    private NewLoginProbe? _newLogins;
     private Lsn _lastPosition;
     private string? _lastAwaitedWal;
 
@@ -113,6 +114,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
         if (process != _probedProcess)
         {
             _probedProcess = process;
+            _newLogins = null;
             _childrenBeforeLogin = null;
             _connection.Reset();
         }
@@ -122,6 +124,18 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             return WriteFault.None;
         }
 
+        _newLogins ??= new NewLoginProbe(context, pid);
+        var fault = await CheckResponseAsync(pid, deadline);
+        if (fault == WriteFault.None && await _newLogins.AreLoginsFailingAsync(monitor.PidFile, deadline))
+        {
+            fault = WriteFault.LoginsFail;
+        }
+
+        return context.Postmaster.Process == process ? fault : WriteFault.None;
+    }
+
+    private async Task<WriteFault> CheckResponseAsync(int pid, Instant deadline)
+    {
         if (_connection.IsLoggedIn)
         {
             // The open session can only show that the server works. If it does not, a new login decides.
@@ -139,8 +153,7 @@ internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) :
             _connection.Reset();
         }
 
-        var fault = await CheckLoginAsync(pid, deadline);
-        return context.Postmaster.Process == process ? fault : WriteFault.None;
+        return await CheckLoginAsync(pid, deadline);
     }
 
     /// <summary>Returns whether a new connection would get a backend. Opens one only if that is not evident.</summary>

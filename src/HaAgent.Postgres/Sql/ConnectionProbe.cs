@@ -25,7 +25,7 @@ internal sealed record ConnectionOutcome(
 /// </remarks>
 internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvider clock) : IDisposable
 {
-    private const string ApplicationName = "HaAgent write probe";
+    public const string ApplicationName = "HaAgent write probe";
 
     private CancellationTokenSource _cancellation = new();
     private Task<(ConnectionOutcome Outcome, SqlSession? Session)>? _attempt;

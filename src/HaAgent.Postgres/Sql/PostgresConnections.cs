@@ -68,10 +68,11 @@ internal sealed class PostgresConnections(
     public NpgsqlDataSource CreateProbeSource(
         Control.PostmasterPidFile? pidFile,
         string applicationName,
-        int statementTimeoutMs
+        int statementTimeoutMs,
+        string? database = null
     )
     {
-        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database: null);
+        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database);
         builder.Options += ProbeLockTimeoutOption;
         builder.Timeout = ProbeLoginTimeoutSeconds;
         return Build(builder, configuration().Local.Superuser);

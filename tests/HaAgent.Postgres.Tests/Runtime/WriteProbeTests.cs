@@ -203,6 +203,32 @@ public class WriteProbeTests
     }
 
     [Fact]
+    public async Task ReportsFailingLogins_OnlyWhileSharedFileIsMissing()
+    {
+        await using var a = await StartAndLogInAsync();
+        var file = Path.Combine(a.Options.DataDirectory, "global", "pg_filenode.map");
+
+        File.Move(file, file + ".moved");
+        Assert.Contains(WriteFault.LoginsFail, await ProbeWhileLoginsFailAsync(a));
+
+        File.Move(file + ".moved", file);
+        await WaitForFaultAsync(a, WriteFault.None);
+    }
+
+    [Theory]
+    [InlineData("ALTER ROLE CURRENT_USER PASSWORD 'other' NOLOGIN")]
+    [InlineData("ALTER ROLE ALL SET session_preload_libraries = missing")]
+    [InlineData("COPY (SELECT WHERE false) TO PROGRAM 'ls base/*/pg_filenode.map | grep -v /1/ | xargs rm'")]
+    public async Task Succeeds_WhenLoginsFailBecauseOfSettingsOrInOneDatabase(string cause)
+    {
+        await using var a = await StartAndLogInAsync();
+
+        await a.QueryAsync(cause);
+
+        Assert.Equal([WriteFault.None], await ProbeWhileLoginsFailAsync(a));
+    }
+
+    [Fact]
     public async Task ReportsStalledWal_WhenStoppedBackendHoldsTheLock()
     {
         // With commit_delay, a committing backend sleeps while it holds the lock for writing WAL.
@@ -264,6 +290,22 @@ public class WriteProbeTests
         await server.ProbeAsync();
         await server.Server.ProbeWritesAsync(TestServer.DeadlineIn(30));
         return server;
+    }
+
+    private static async Task<HashSet<WriteFault>> ProbeWhileLoginsFailAsync(TestServer server)
+    {
+        var faults = new HashSet<WriteFault>();
+        for (var round = 0; round < 6; round++)
+        {
+            var before = ProcScan.GetExitedChildrenPageFaults(server.Pid);
+            await Assert.ThrowsAsync<PostgresException>(() => server.QueryAsync("SELECT 1"));
+            await Eventually.HoldsAsync("the backend has exited", TestServer.WaitTimeout, () =>
+                ProcScan.GetExitedChildrenPageFaults(server.Pid) != before
+            );
+            faults.Add((await server.Server.ProbeWritesAsync(TestServer.DeadlineIn(30))).Server);
+        }
+
+        return faults;
     }
 
     private static async Task WaitForFaultAsync(TestServer server, WriteFault fault) =>

@@ -64,6 +64,7 @@ public class HaAgentMetricsTests
                 "haagent_write_fault{,fault=\"wal_stalled\"} 0",
                 "haagent_write_fault{,fault=\"recovery_hung\"} 0",
                 "haagent_write_fault{,fault=\"shutting_down\"} 0",
+                "haagent_write_fault{,fault=\"logins_fail\"} 0",
                 "haagent_loop_seconds_sum 0.002",
                 "haagent_loop_seconds_count 1",
                 "haagent_internal_errors_total 0",
