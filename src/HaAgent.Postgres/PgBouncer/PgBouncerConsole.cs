@@ -175,9 +175,17 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     public async Task RetryServerLoginsAsync()
     {
         var configured = (await GetSettingsAsync(CancellationToken.None))["server_login_retry"];
-        await ExecuteAsync(["SET server_login_retry = 0"], [], CancellationToken.None);
-        await ExecuteAsync([$"SET server_login_retry = '{configured}'"], [], CancellationToken.None);
+        await SetAsync("server_login_retry", "0");
+        await SetAsync("server_login_retry", configured);
     }
+
+    /// <summary>Changes a setting until the next reload.</summary>
+    public Task SetAsync(string name, string value) =>
+        ExecuteAsync(
+            [$"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'"],
+            [],
+            CancellationToken.None
+        );
 
     /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
     /// <returns>False if nothing was done, as before PgBouncer 1.24, or if a connection has no client.</returns>

@@ -1,3 +1,4 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.PgBouncer;
@@ -60,6 +61,45 @@ public sealed class OutagePauseTests : PoolerTestBase
         await using var follower = pooler.StartFollower(Cluster);
 
         await WaitUntilServingAsync();
+        Assert.True((await pooler.GetDatabaseAsync("other")).IsPaused);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("extra_float_digits, options")]
+    public async Task LeaderResumesAllButOperatorsPause_WhenPausingAgentStaysDown(string ignoredParameters)
+    {
+        await PrepareAsync(
+            new()
+            {
+                Nodes = 2,
+                UseWitness = false,
+                DcsOverrides = new() { ["primary_start_timeout"] = 300 },
+            }
+        );
+        Poolers.AddRange(
+            await PgBouncerServer.StartForEachNodeAsync(Cluster, $"ignore_startup_parameters = {ignoredParameters}")
+        );
+        Poolers.ForEach(each => File.AppendAllText(each.DatabasesFile, "other = host=127.0.0.1 port=1\n"));
+        var leader = await StartAgentsAsync();
+        var (replica, pooler) = Cluster.Nodes.Zip(Poolers).Single(host => host.First != leader);
+        await pooler.RunAsync("PAUSE other");
+        await TestCluster.WaitForCyclesAsync(replica, 1, LongTimeout);
+        leader.Agent.Send(Signal.Stop);
+        leader.KillPostgres();
+        await WaitUntilPausedAsync(pooler);
+
+        await replica.KillAgentAsync();
+        leader.Agent.Send(Signal.Continue);
+
+        await pooler.WaitUntilServingAsync(leader, LongTimeout);
+        var gap = $"paused for {pooler.GetLastPauseDuration().TotalSeconds:0.0} s";
+        TestArtifacts.RecordMeasurement("A pooler whose agent was killed", gap, "the leader resumes it");
+        await Eventually.HoldsAsync("the setting is restored", LongTimeout, async () =>
+            (await pooler.RunAsync("SHOW CONFIG")).Any(row =>
+                row["key"] == "ignore_startup_parameters" && row["value"] == ignoredParameters
+            )
+        );
         Assert.True((await pooler.GetDatabaseAsync("other")).IsPaused);
     }
 

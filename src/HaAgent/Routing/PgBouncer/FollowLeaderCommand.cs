@@ -63,7 +63,11 @@ internal static class FollowLeaderCommand
         );
         await using (var dcs = options.Dcs.Start(DcsTiming, Clock, new Random(), log.CreateLogger("HaAgent.Dcs")))
         {
-            var context = new PoolerContext(dcs, new StatusCache(), Clock, logger) { IsFollower = true };
+            var context = new PoolerContext(dcs, new StatusCache(), Clock, logger)
+            {
+                IsFollower = true,
+                OutageMark = new(options.Local.Scope),
+            };
             await using var service = new PgBouncerService(context);
             service.Apply(options.PgBouncer);
             systemd.SendReady();

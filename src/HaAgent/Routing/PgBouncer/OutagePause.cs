@@ -43,7 +43,7 @@ internal sealed class OutagePause(
     /// <summary>Watches the server, and pauses the databases that point to it once in each outage.</summary>
     public async Task PauseIfDownAsync(
         PoolerAddress server,
-        IEnumerable<PooledDatabase> databases,
+        IReadOnlyList<PooledDatabase> databases,
         CancellationToken cancellationToken
     )
     {
@@ -72,6 +72,16 @@ internal sealed class OutagePause(
         }
 
         (_paused, _expiresAt) = ([.. Paused.Union(names)], context.Now + Limit);
+        try
+        {
+            // The mark lets the leader resume the databases if this process dies.
+            await context.OutageMark.WriteAsync(console, context.OutageMark.Create(server, databases));
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.Problem(context.Logger, e.Message);
+        }
+
         await console.BeginPauseAsync(names, cancellationToken);
         PgBouncerLog.PausedForOutage(context.Logger, console.Address, server);
     }
@@ -89,6 +99,7 @@ internal sealed class OutagePause(
     public async Task FinishAsync()
     {
         await console.RetryServerLoginsAsync();
+        await context.OutageMark.WriteAsync(console, mark: null);
         _paused = [];
         TryAccessFile(() => File.Delete(FilePath));
         PgBouncerLog.ResumedAfterOutage(context.Logger, console.Address);

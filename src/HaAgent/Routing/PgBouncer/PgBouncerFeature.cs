@@ -41,6 +41,7 @@ internal sealed class PgBouncerFeature : IAgentFeature
         var context = new PoolerContext(agent.Dcs, agent.Status, agent.Clock, logger)
         {
             Progress = agent.Events.Routing,
+            OutageMark = new(agent.Options.Postgres.Scope),
         };
         var poolers = new PgBouncerService(context);
         var log = new PoolerLogCheck();

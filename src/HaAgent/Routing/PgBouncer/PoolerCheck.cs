@@ -6,7 +6,12 @@ namespace HaAgent.Routing.PgBouncer;
 
 /// <summary>The result of a <see cref="PoolerCheck"/>.</summary>
 /// <param name="Databases">The databases that point to the leader.</param>
-internal sealed record PoolerReport(IReadOnlyList<Finding> Findings, IReadOnlyList<PooledDatabase> Databases);
+/// <param name="Settings">The pooler's settings; null after a failure or without a leader.</param>
+internal sealed record PoolerReport(
+    IReadOnlyList<Finding> Findings,
+    IReadOnlyList<PooledDatabase> Databases,
+    IReadOnlyDictionary<string, string>? Settings = null
+);
 
 /// <summary>Creates the findings about one pooler. Changes nothing.</summary>
 internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions options)
@@ -48,7 +53,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
                     ?? CheckWaits(pools, databases)
                     ?? FindingCatalog.PoolerDown.Ok("PgBouncer responds")
             );
-            return new(findings, [.. all.Where(database => PointsTo(database, leader))]);
+            return new(findings, [.. all.Where(database => PointsTo(database, leader))], settings);
         }
         catch (PgBouncerException e)
         {

@@ -22,6 +22,9 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
     /// <summary>Receives the steps of the phase "routing" of a leader change; null in a follower.</summary>
     public RoutingProgress? Progress { get; init; }
 
+    /// <summary>Reads and writes this cluster's mark in a pooler.</summary>
+    public required OutageMark OutageMark { get; init; }
+
     public Instant Now => Instant.Now(Clock);
 
     /// <summary>The cached state of the cluster, or null while the DCS is unavailable.</summary>

@@ -2,13 +2,17 @@ using HaAgent.Checks;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Postgres;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Routing.Clients;
 
 namespace HaAgent.Routing.PgBouncer;
 
-/// <summary>Reports the probe of the local pooler. On the leader, also queries all poolers. Not thread-safe.</summary>
+/// <summary>
+/// Reports the probe of the local pooler. On the leader, also queries all poolers, and resumes those that are still
+/// paused for a past outage. Not thread-safe.
+/// </summary>
 internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService service, LocalPostgresServer postgres)
 {
     /// <summary>The connections that the advice leaves for clients that use no pooler.</summary>
@@ -16,8 +20,12 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
     private const int DefaultSuperuserConnections = 3;
     private const double NearlyAll = 0.9;
 
+    /// <summary>How long the process on a pooler's host has to end its own pause while the leader serves.</summary>
+    private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(3);
+
     private readonly ServingLeader _leader = new(context.Statuses, context.Clock);
     private List<PgBouncerConsole> _consoles = [];
+    private Dictionary<PgBouncerConsole, Instant> _markedSince = [];
     private PgBouncerOptions? _consoleOptions;
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
@@ -35,6 +43,7 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
                 new PoolerCheck(console.Address, options).RunAsync(console, server, CancellationToken.None)
             )
         );
+        await ResumeAbandonedPausesAsync(reports, options);
         var areAllDown =
             reports.Length > 0
             && reports.All(report => report.Findings.Any(IsDown))
@@ -56,6 +65,44 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
             .DistinctBy(finding => finding.Cause);
 
         static bool IsDown(Finding finding) => finding.IsFault && finding.Kind == FindingCatalog.PoolerDown;
+    }
+
+    private async Task ResumeAbandonedPausesAsync(PoolerReport[] reports, PgBouncerOptions options)
+    {
+        var earlier = _markedSince;
+        _markedSince = [];
+        foreach (var (console, report) in _consoles.Zip(reports))
+        {
+            if (report.Settings is null || context.OutageMark.Find(report.Settings) is not { } mark || IsHandingOver())
+            {
+                continue;
+            }
+
+            _markedSince[console] = earlier.GetValueOrDefault(console, context.Now);
+            if (context.Now >= _markedSince[console] + TakeoverDelay)
+            {
+                await ResumeAsync(console, mark, options);
+            }
+        }
+    }
+
+    private async Task ResumeAsync(PgBouncerConsole console, string mark, PgBouncerOptions options)
+    {
+        try
+        {
+            var names =
+                from database in await console.GetDatabasesAsync(CancellationToken.None)
+                where database.IsPaused && options.Selects(database.Name) && OutageMark.Covers(mark, database)
+                select database.Name;
+            await console.ResumeAsync(names, CancellationToken.None);
+            await console.RetryServerLoginsAsync();
+            await context.OutageMark.WriteAsync(console, mark: null);
+            PgBouncerLog.ResumedAfterOutage(context.Logger, console.Address);
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.Problem(context.Logger, e.Message);
+        }
     }
 
     /// <summary>The key outlasts its limit while one of its poolers is unreachable.</summary>
