@@ -30,6 +30,14 @@ internal static class AcknowledgedWal
             return recorded;
         }
 
+        // The winner of an election rewrites /sync before its promotion. Its voters can include the former primary,
+        // whose last commits were never acknowledged.
+        var awaitsPromotion = sql.InRecovery && cluster.Leader is not null && !view.IsLeaderRunningPrimary();
+        if (awaitsPromotion || cluster.HighestTimeline > sql.Timeline)
+        {
+            return recorded;
+        }
+
         // A commit needs all voters except as many as the quorum. Without a leader, WAL can still reach some voters
         // although it is no longer acknowledged, so only the WAL that all of them have counts.
         var confirmed = sync
