@@ -468,9 +468,13 @@ internal static class ElectionRules
             return false;
         }
 
-        // A switchover candidate with less WAL yields to this node, so this node must not yield to such a candidate.
-        // Otherwise neither would take the lock.
-        return Candidates.IsRelevant(view, reading) && (!request.IsSwitchover || peer.Position >= view.Position());
+        // A switchover candidate with less WAL or an outdated timeline does not win an election, so this node must not
+        // yield to such a candidate. Otherwise neither would take the lock.
+        var isBehind =
+            peer.Position < view.Position()
+            || (peer.Timeline.IsKnown && peer.Timeline < Candidates.GetRequiredTimeline(view))
+            || AbandonedBranch.Contains(view, request.Candidate, peer.Timeline, peer.Position);
+        return Candidates.IsRelevant(view, reading) && !(request.IsSwitchover && isBehind);
     }
 
     private static CandidateRanking.RankingResult RankCandidates(NodeView view)
