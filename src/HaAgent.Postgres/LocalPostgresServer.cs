@@ -230,6 +230,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
             }
 
             _archiver.Wake();
+            _context.WalSave.EndWait();
             var result = await _starter.RunAsync(plan, deadline, timeout, cancellationToken);
             _applier.TlsFiles.Refresh();
             return result;
@@ -353,6 +354,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
         Task.Run(() => _divergedWalSaver.SaveAsync(facts, cancellationToken), CancellationToken.None);
+
+    /// <summary>For ten minutes, lets a rewind or a removal of the data discard WAL that cannot be saved.</summary>
+    public void AllowWalLoss() => _context.WalSave.Waive();
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));

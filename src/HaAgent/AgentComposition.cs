@@ -421,6 +421,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Dcs = _dcs,
             Postgres = _postgres,
             RequestQueue = _requestQueue,
+            AllowWalLoss = _postgres.AllowWalLoss,
             NoteRequest = _events.NoteRequest,
             RecordRequest = _events.RecordRequest,
             Clock = Clock,

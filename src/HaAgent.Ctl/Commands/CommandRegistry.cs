@@ -6,6 +6,7 @@ internal static class CommandRegistry
     public static readonly CtlCommand[] All =
     [
         new AcknowledgeSlotCommand(),
+        new AllowWalLossCommand(),
         new BackupCommand(),
         new ClustersCommand(),
         new CompletionCommand(),

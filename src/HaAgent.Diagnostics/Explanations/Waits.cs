@@ -60,9 +60,16 @@ internal static class Waits
 
     public static readonly WaitEnd.Operator UnusableData = new(
         "A member's data cannot be used or repaired",
-        "The directory may hold the only copy of some commits, or the settings forbid its removal; the other members are not affected",
+        "The directory may hold the only copy of some commits, or the settings forbid its removal",
         "If this member's data is not needed, discard it.",
         commands => commands.Reinit(fromLeader: false)
+    );
+
+    public static readonly WaitEnd.Operator UnsavedWal = new(
+        "A repair would destroy WAL that cannot be saved",
+        "The member may hold the only copy of WAL that the archive lacks, or haagent.diverged_wal.required is on",
+        "Fix archiving or make room in haagent.diverged_wal.dir, or accept the loss of that WAL.",
+        commands => commands.AllowWalLoss()
     );
 
     public static readonly WaitEnd.Operator StrictMode = new(
@@ -72,7 +79,7 @@ internal static class Waits
         commands => commands.SetSetting("synchronous_mode_strict", "false")
     );
 
-    /// <summary>All waits that need an operator. In the last one, the commits wait rather than a rule.</summary>
+    /// <summary>All waits that need an operator. In the last two, a job or the commits wait, not a rule.</summary>
     public static readonly ImmutableArray<WaitEnd.Operator> ForOperator =
     [
         Pause,
@@ -83,6 +90,7 @@ internal static class Waits
         FormerStandbyCluster,
         ExcludedBySettings,
         UnusableData,
+        UnsavedWal,
         StrictMode,
     ];
 

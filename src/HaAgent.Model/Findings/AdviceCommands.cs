@@ -93,6 +93,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public string Reinit(bool fromLeader) =>
         fromLeader ? Ctl("reinit", member.Value, "--from-leader") : Ctl("reinit", member.Value);
 
+    public string AllowWalLoss() => Ctl("allow-wal-loss", member.Value);
+
     public string Failover() => Ctl("failover", "--candidate", member.Value);
 
     public string AcknowledgeSlot(string slot) => Ctl("acknowledge-slot", slot);

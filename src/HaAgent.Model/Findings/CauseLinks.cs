@@ -151,6 +151,7 @@ internal static class CauseLinks
         [ReplicationStalled] = [NotStreaming],
         [NewerHistory] = [ServerDown, NotStreaming, NotCandidate, WalMismatch],
         [DataUnusable] = [ServerDown, NotStreaming, NotCandidate, WalMismatch, ReplicationFailed],
+        [WalNotSaved] = [ServerDown, NotCandidate],
         [RepairFailing] = [ServerDown, NotCandidate],
         [CannotLead] = [NotCandidate],
         [GuardMissing] = [NotCandidate],

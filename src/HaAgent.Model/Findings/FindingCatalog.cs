@@ -47,6 +47,7 @@ public static class FindingCatalog
     public static readonly FindingKind NewerHistory = Add("newer_history", Failover);
     public static readonly FindingKind DataUnusable = Add("data_unusable", Failover);
     public static readonly FindingKind RepairFailing = Add("repair_failing", Failover);
+    public static readonly FindingKind WalNotSaved = Add("wal_not_saved", Failover);
     public static readonly FindingKind CannotLead = Add("cannot_lead", Failover);
     public static readonly FindingKind GuardMissing = Add("guard_missing", Failover, Risk);
     public static readonly FindingKind TimingMargin = Add("timing_margin", Writes);

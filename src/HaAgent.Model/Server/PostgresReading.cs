@@ -43,6 +43,9 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>The number of WAL files from the server's time as primary that the agent has yet to archive.</summary>
     public int UnarchivedWalFiles { get; init; }
 
+    /// <summary>Whether the last rewind or removal of the data was postponed because WAL could not be saved.</summary>
+    public bool IsWalSaveBlocked { get; init; }
+
     public bool IsRunning => Process is ServerProcess.Running;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>

@@ -1,4 +1,5 @@
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.FileSystem;
@@ -136,22 +137,56 @@ internal sealed class ArchiveBacklog(ServerContext context)
         }
     }
 
-    /// <summary>Saves the files outside the data directory, and leaves only regular files in <c>pg_wal</c>.</summary>
-    public void SaveBeforeRewind(CancellationToken cancellationToken)
+    /// <summary>Saves the files outside the data directory, if possible without copying them.</summary>
+    /// <returns>The segments that pg_rewind must not copy from the leader, or null if there are none.</returns>
+    public SharedSegments? SaveBeforeRewind(DivergenceFacts facts, CancellationToken cancellationToken)
     {
+        RecordLeaderHistory(facts);
+        var history = TimelineHistory.ReadFile(context.DataDirectory, facts.Local.Timeline)?.Lines ?? [];
+        var fork = DivergedBranch.Find(facts.Local.Timeline, history, facts).Fork;
+
         // pg_rewind overwrites files in place, so a hard link would not protect those that return to pg_wal.
-        SaveLocal(needsCopy: Kept.IsLinked, cancellationToken);
-        Kept.ReleaseAll();
+        SaveLocal(needsCopy: name => Kept.IsLinked(name) && !EndsBefore(name, fork), cancellationToken);
+        Kept.Create();
+        var shared = KeptWalDirectory
+            .ListWalFiles(SavedDirectory)
+            .FindAll(name => EndsBefore(name, fork) && UnixFileSystem.TryLink(GetSavedPath(name), Kept.GetPath(name)));
+        foreach (var name in Kept.List().Except(shared))
+        {
+            ReleaseForRewind(name);
+        }
+
+        if (shared.Count == 0)
+        {
+            Kept.ReleaseAll();
+            return null;
+        }
+
+        var space = (ulong)new DriveInfo(Kept.WalDirectory).AvailableFreeSpace / 2;
+        return new([.. shared], new FileInfo(Kept.GetPath(shared[0])).Length, CopyLimit: fork.Value + space);
     }
 
-    /// <summary>Leaves the unarchived files that pg_rewind has copied to the member that they came from.</summary>
-    /// <remarks>After a promotion, a file that the archive refuses as a duplicate would block all archiving.</remarks>
-    public void DisownCopiedFiles()
+    /// <summary>Returns the shared segments to <c>pg_wal</c>, and disowns the files that pg_rewind has copied.</summary>
+    /// <param name="shared">The result of <see cref="SaveBeforeRewind"/>.</param>
+    public void RestoreAfterRewind(SharedSegments? shared)
     {
-        Kept.ReleaseAll();
-        if (!ArchivesOnStandby() && Kept.ListReady().ToList() is [_, ..] names)
+        if (shared is null)
         {
-            Kept.MarkDone(names);
+            Kept.ReleaseAll(); // pg_rewind has copied the leader's backlog, if there is one.
+        }
+        else
+        {
+            // Recovery begins at the last checkpoint before the fork point, so it may need these segments.
+            List<string> names = [.. shared.Names];
+            Kept.Create();
+            names.ForEach(name => UnixFileSystem.LinkOrCopy(GetSavedPath(name), Kept.GetPath(name)));
+            Kept.Link(names);
+        }
+
+        // The leader archives its own files. After a promotion, a refused duplicate would block all archiving.
+        if (!ArchivesOnStandby() && Kept.ListReady().ToList() is [_, ..] copied)
+        {
+            Kept.MarkDone(copied);
         }
     }
 
@@ -165,6 +200,28 @@ internal sealed class ArchiveBacklog(ServerContext context)
         var kept = new KeptWalDirectory(walDirectory);
         Keep(kept);
         Save(kept, needsCopy: _ => false, cancellationToken);
+    }
+
+    /// <summary>Returns whether the file is a segment that ends at or before a known LSN.</summary>
+    private bool EndsBefore(string name, Lsn lsn)
+    {
+        var size = new FileInfo(FindPath(name)).Length;
+        return WalSegment.IsSegmentName(name) && WalSegment.ParseStart(name, size) + (ulong)size <= lsn.Value;
+    }
+
+    private void ReleaseForRewind(string name)
+    {
+        // An earlier attempt may have saved a hard link that has not been replaced by a copy, because the file has
+        // diverged since or may be lost. It must not be archived after pg_rewind has overwritten it.
+        var isHardLink =
+            SavedDirectory is not null
+            && UnixFileSystem.GetIdentity(GetSavedPath(name)) == UnixFileSystem.GetIdentity(Kept.GetPath(name));
+        if (isHardLink && Kept.IsLinked(name))
+        {
+            Remove(name);
+        }
+
+        Kept.Release(name);
     }
 
     private void SaveLocal(Func<string, bool> needsCopy, CancellationToken cancellationToken)
@@ -211,6 +268,30 @@ internal sealed class ArchiveBacklog(ServerContext context)
 
     private void Save(KeptWalDirectory kept, Func<string, bool> needsCopy, CancellationToken cancellationToken)
     {
+        try
+        {
+            SaveFiles(kept, needsCopy, cancellationToken);
+            context.WalSave.EndWait();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (context.WalSave.TryBeginWait())
+            {
+                throw new IOException(
+                    $"the unarchived WAL in {kept.Root} cannot be saved: {e.Message}. Fix archiving, set haagent.diverged_wal.dir, or run \"{context.WalSave.Command}\"",
+                    e
+                );
+            }
+
+            ArchivingLog.Discarded(
+                context.Log,
+                kept.List().Except(KeptWalDirectory.ListWalFiles(SavedDirectory)).Count()
+            );
+        }
+    }
+
+    private void SaveFiles(KeptWalDirectory kept, Func<string, bool> needsCopy, CancellationToken cancellationToken)
+    {
         var files = kept.List().ConvertAll(name => new FileInfo(kept.GetPath(name)));
         files.RemoveAll(file => _leaderHistory?.Contains(file.Name, file.Length) == false);
         if (files.Count == 0)
@@ -219,22 +300,23 @@ internal sealed class ArchiveBacklog(ServerContext context)
         }
 
         _systemIdentifier = WalSegment.List(kept.WalDirectory).LastOrDefault()?.SystemIdentifier ?? _systemIdentifier;
-        var target = SavedDirectory
-            ?? throw CreateSaveError(kept, "no directory outside the data directory is writable");
+        var target = SavedDirectory ?? throw new IOException("no directory outside the data directory is writable");
         UnixFileSystem.CreatePrivateDirectories(target);
 
+        var toCopy = files.FindAll(file =>
+            needsCopy(file.Name) || !UnixFileSystem.TryLink(file.FullName, GetSavedPath(file.Name))
+        );
+
         // Use at most half of the free space, because pg_rewind destroys the data directory if the disk fills up.
-        var canLink = UnixFileSystem.GetIdentity(target).Device == UnixFileSystem.GetIdentity(kept.Root).Device;
-        var bytes = files.Where(file => !canLink || needsCopy(file.Name)).Sum(file => file.Length);
-        if (bytes > new DriveInfo(target).AvailableFreeSpace / 2)
+        if (toCopy.Sum(file => file.Length) > new DriveInfo(target).AvailableFreeSpace / 2)
         {
-            throw CreateSaveError(kept, $"{target} has too little free space");
+            throw new IOException($"{target} has too little free space");
         }
 
-        foreach (var file in files)
+        foreach (var file in toCopy)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            UnixFileSystem.LinkOrCopy(file.FullName, Path.Combine(target, file.Name), mayLink: !needsCopy(file.Name));
+            UnixFileSystem.LinkOrCopy(file.FullName, GetSavedPath(file.Name), mayLink: false);
         }
 
         UnixFileSystem.FsyncDirectory(target);
@@ -242,11 +324,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
         ArchivingLog.Kept(context.Log, files.Count, target);
     }
 
-    private static IOException CreateSaveError(KeptWalDirectory kept, string cause) =>
-        new(
-            $"the unarchived WAL in {kept.Root} cannot be saved: {cause}. "
-                + "Fix archiving, set haagent.diverged_wal.dir, or discard the files (docs/operate/troubleshooting.md)"
-        );
+    private string GetSavedPath(string name) => Path.Combine(SavedDirectory!, name);
 
     /// <summary>The name includes the system identifier, so that a later cluster never archives these files.</summary>
     private string? GetSavedDirectory(string systemIdentifier) =>

@@ -70,10 +70,16 @@ internal sealed class KeptWalDirectory(string walDirectory)
             UnixFileSystem.LinkOrCopy(GetServerPath(name), GetPath(name));
         }
 
+        Link(names);
+    }
+
+    /// <summary>Lets the stopped server read kept files through symbolic links, and regard them as archived.</summary>
+    public void Link(List<string> names)
+    {
         UnixFileSystem.FsyncDirectory(Root);
         UnixFileSystem.FsyncDirectory(walDirectory);
         var link = GetServerPath(Name + ".link");
-        foreach (var name in regularFiles)
+        foreach (var name in names.FindAll(name => !IsLinked(name)))
         {
             File.Delete(link);
             File.CreateSymbolicLink(link, $"{Name}/{name}");

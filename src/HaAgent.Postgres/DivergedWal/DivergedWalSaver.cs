@@ -55,9 +55,13 @@ internal sealed class DivergedWalSaver : IDisposable
             return StepResult.Ok(_context.Now - startedAt);
         }
 
-        if (Options.IsRequired)
+        if (Options.IsRequired && _context.WalSave.TryBeginWait())
         {
-            DivergedWalLog.Failed(_context.Log, problem, "The repair waits, as haagent.diverged_wal.required is on");
+            DivergedWalLog.Failed(
+                _context.Log,
+                problem,
+                $"The repair waits, as haagent.diverged_wal.required is on. To end the wait, run \"{_context.WalSave.Command}\""
+            );
             return StepResult.Failed($"the diverged WAL could not be saved: {problem}", _context.Now - startedAt);
         }
 

@@ -145,6 +145,22 @@ internal static class UnixFileSystem
         File.Move(temporary, target, overwrite: true);
     }
 
+    /// <summary>Atomically creates or replaces a file with a hard link to another.</summary>
+    /// <returns>False if no link is possible, for example between two mounts of the same file system.</returns>
+    public static bool TryLink(string source, string target)
+    {
+        var temporary = Path.Combine(Path.GetDirectoryName(target)!, "incomplete");
+        File.Delete(temporary);
+        if (Libc.link(source, temporary) != 0)
+        {
+            return false;
+        }
+
+        File.Move(temporary, target, overwrite: true);
+        File.Delete(temporary); // rename(2) keeps both names if they already refer to the same file.
+        return true;
+    }
+
     /// <summary>Replaces a path atomically and durably. .NET cannot do that for a link to a directory.</summary>
     public static void Rename(string source, string target)
     {

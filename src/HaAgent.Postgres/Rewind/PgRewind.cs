@@ -145,10 +145,9 @@ internal sealed class PgRewind(
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
             }
 
-            backlog.RecordLeaderHistory(facts);
-            backlog.SaveBeforeRewind(cancellationToken);
-            result = await RunToolAsync(address, preparation, cancellationToken);
-            backlog.DisownCopiedFiles(); // pg_rewind has copied the leader's backlog, if there is one.
+            var shared = backlog.SaveBeforeRewind(facts, cancellationToken);
+            result = await RunToolAsync(address, preparation, shared, cancellationToken);
+            backlog.RestoreAfterRewind(shared);
         }
         finally
         {
@@ -283,13 +282,18 @@ internal sealed class PgRewind(
     private async Task<ProcessResult> RunToolAsync(
         UpstreamAddress leader,
         RewindPreparation preparation,
+        SharedSegments? shared,
         CancellationToken cancellationToken
     )
     {
         var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
-        await using var relay = preparation.HasLeaderSocket
-            ? new RewindRelay(token => context.ConnectAsync(leader, LeaderTimeout, token, statementTimeoutMs: 0))
-            : null;
+        await using var relay =
+            preparation.HasLeaderSocket || shared is not null
+                ? new RewindRelay(
+                    token => context.ConnectAsync(leader, LeaderTimeout, token, statementTimeoutMs: 0),
+                    shared
+                )
+                : null;
         var connectionOptions = relay?.Start()
             ?? ConnInfo.Build(
                 leader,

@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Text;
+using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
@@ -8,12 +10,13 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rewind;
 
-/// <summary>Relays the connection of <c>pg_rewind</c> to the leader, and hides the leader's sockets from it.</summary>
+/// <summary>Relays the connection of <c>pg_rewind</c> to the leader, and hides some files from it.</summary>
 /// <remarks>
 /// Since version 15, <c>pg_rewind</c> fails on a socket in the source's data directory after it has already changed
 /// files, and it has no option to exclude one. The tool therefore connects to a socket in a private directory. The
-/// relay logs in to the leader and forwards all messages, except the rows of the file list that name a socket. See
-/// "Message Formats" in the PostgreSQL manual, and docs/adr/0045-operator-owned-layout.md.
+/// relay logs in to the leader and forwards all messages, except the rows of the file list that name a socket or WAL
+/// that <see cref="SharedSegments"/> excludes. See "Message Formats" in the PostgreSQL manual, and
+/// docs/adr/0045-operator-owned-layout.md.
 /// </remarks>
 internal sealed class RewindRelay : IAsyncDisposable
 {
@@ -26,13 +29,16 @@ internal sealed class RewindRelay : IAsyncDisposable
     private const int FirstColumnOffset = HeaderSize + sizeof(short) + sizeof(int);
 
     private readonly Func<CancellationToken, Task<SqlSession>> _connect;
+    private readonly SharedSegments? _shared;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("haagent-");
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private Task _accepting = Task.CompletedTask;
 
     /// <param name="connect">Opens a session on the leader. It is called for each connection of the tool.</param>
-    public RewindRelay(Func<CancellationToken, Task<SqlSession>> connect) => _connect = connect;
+    /// <param name="shared">Determines the WAL to hide; null hides none.</param>
+    public RewindRelay(Func<CancellationToken, Task<SqlSession>> connect, SharedSegments? shared) =>
+        (_connect, _shared) = (connect, shared);
 
     /// <summary>Returns whether a path in a data directory names a PostgreSQL socket or its lock file.</summary>
     public static bool IsSocket(ReadOnlySpan<byte> path) =>
@@ -126,7 +132,7 @@ internal sealed class RewindRelay : IAsyncDisposable
         await Task.WhenAll(directions).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task FilterAsync(Stream leader, Stream tool, CancellationToken cancellationToken)
+    private async Task FilterAsync(Stream leader, Stream tool, CancellationToken cancellationToken)
     {
         var buffer = new byte[HeaderSize];
         while (true)
@@ -139,7 +145,7 @@ internal sealed class RewindRelay : IAsyncDisposable
             }
 
             await leader.ReadExactlyAsync(buffer.AsMemory(HeaderSize..size), cancellationToken);
-            if (!IsRowOfSocket(buffer.AsSpan(0, size)))
+            if (!IsRowOfHiddenFile(buffer.AsSpan(0, size)))
             {
                 await tool.WriteAsync(buffer.AsMemory(0, size), cancellationToken);
             }
@@ -147,10 +153,10 @@ internal sealed class RewindRelay : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns whether the message is a row of the file list that names a socket. Rows with a single column hold the
+    /// Returns whether the message is a row that names a hidden file. Rows with a single column hold the
     /// content of a file, and are never omitted. In all other rows, the first column is a path.
     /// </summary>
-    private static bool IsRowOfSocket(ReadOnlySpan<byte> message)
+    private bool IsRowOfHiddenFile(ReadOnlySpan<byte> message)
     {
         if (message[0] != 'D' || BinaryPrimitives.ReadInt16BigEndian(message[HeaderSize..]) < 2)
         {
@@ -158,7 +164,8 @@ internal sealed class RewindRelay : IAsyncDisposable
         }
 
         var length = BinaryPrimitives.ReadInt32BigEndian(message[(FirstColumnOffset - sizeof(int))..]);
-        return length > 0 && IsSocket(message.Slice(FirstColumnOffset, length));
+        var path = message.Slice(FirstColumnOffset, Math.Max(0, length));
+        return IsSocket(path) || _shared?.Excludes(Encoding.UTF8.GetString(path)) == true;
     }
 
     private async Task SendAsync(Stream tool, char type, string body) =>

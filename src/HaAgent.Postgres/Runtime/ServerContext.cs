@@ -48,6 +48,7 @@ internal sealed class ServerContext : IDisposable
         SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration, () => Binary.LastVersion);
         Files = new ServerFiles(options, Backups, SyncStandbyNames);
         Layout = new ConfigLayoutValidator(options);
+        WalSave = new WalSaveRequirement(this);
         Fallback = new StartFallback(options);
         LogConfigurationWarnings();
         if (DebianAutostart.GetWarning(options) is { } warning)
@@ -101,6 +102,8 @@ internal sealed class ServerContext : IDisposable
     public ConfigFileBackups Backups { get; }
 
     public ConfigLayoutValidator Layout { get; }
+
+    public WalSaveRequirement WalSave { get; }
 
     public StartFallback Fallback { get; }
 

@@ -53,7 +53,7 @@ internal static class NodeProblem
             FindDataSafetyProblem(view)
                 ?? FindWriteFault(view)
                 ?? FindDelayedPromotion(view, commands)
-                ?? FindRepairProblem(view)
+                ?? NoteBlockedCommits(view, FindRepairProblem(view))
                 ?? FindServerProblem(view, commands)
                 ?? FindPauseProblem(view),
             FindSyncProblem(view, commands),
@@ -166,7 +166,7 @@ internal static class NodeProblem
             const string Cause =
                 "the local history may be newer than the leader's, or has acknowledged commits that the leader lacks, so it is neither rewound nor removed; "
                 + "decide which history to keep (docs/operate/restore.md)";
-            return AskOperator(view, NewerHistory, Cause, Waits.UnusableData, view.Self);
+            return NoteBlockedCommits(view, AskOperator(view, NewerHistory, Cause, Waits.UnusableData, view.Self));
         }
 
         // A restored backup is in recovery during a bootstrap, but is no candidate in an election.
@@ -181,6 +181,24 @@ internal static class NodeProblem
         WaitEnd.Operator wait,
         NodeName member
     ) => kind.Create(GetSeverity(kind), cause, evidence: null, wait.Advice, wait.GetCommand(new(view.Scope, member)));
+
+    /// <summary>Makes a problem that keeps this member from streaming critical if all commits wait for it.</summary>
+    private static Finding? NoteBlockedCommits(NodeView view, Finding? problem)
+    {
+        if (problem is null || view.Settings is not { Sync: { IsOn: true, IsStrict: true }, Standby: null })
+        {
+            return problem;
+        }
+
+        var hasStandby = view.Cluster?.Members.Any(member => member.IsStreaming && !member.Tags.NoSync) == true;
+        return hasStandby || !view.HasOtherLeader()
+            ? problem
+            : problem with
+            {
+                Severity = Severity.Critical,
+                Cause = $"{problem.Cause}; this blocks all commits, because strict mode has no other standby",
+            };
+    }
 
     private static Severity GetSeverity(FindingKind kind) =>
         kind.Question == Question.Writes ? Severity.Critical : Severity.Warning;
@@ -284,6 +302,12 @@ internal static class NodeProblem
         )
         {
             return AdviseReinit("the data directory is invalid, or pg_rewind was interrupted");
+        }
+
+        if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())
+        {
+            const string Cause = "the repair waits, because it would destroy WAL that cannot be saved";
+            return AskOperator(view, WalNotSaved, Cause, Waits.UnsavedWal, view.Self);
         }
 
         return DescribeFailingRepair(view) is { } cause

@@ -23,8 +23,18 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
     /// <summary>A new finding must still be there after this time, which a switchover or a restart is not.</summary>
     private static readonly TimeSpan ConfirmationDelay = TimeSpan.FromSeconds(6);
 
+    /// <summary>The findings of the HA loop that, if critical, mean that a protective wait blocks all writes.</summary>
+    private static readonly FindingKind[] ProtectiveWaits =
+    [
+        FindingCatalog.ElectionBlocked,
+        FindingCatalog.NewerHistory,
+        FindingCatalog.DataUnusable,
+        FindingCatalog.WalNotSaved,
+    ];
+
     private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Findings");
     private List<Finding> _previous = [];
+    private List<Finding> _loggedWaits = [];
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -70,6 +80,7 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
             return;
         }
 
+        LogBlockingWaits(status);
         var findings =
             status.LastCluster is { } cluster && FindReporter(cluster)?.Name == status.Name
                 ? own.Concat(await CheckClusterAsync(status, cluster, cancellationToken))
@@ -87,6 +98,20 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
         }
 
         (_previous, agent.Status.CheckFindings) = (current, lasting);
+    }
+
+    /// <summary>The HA loop logs why it waits, but not the command that ends the wait.</summary>
+    private void LogBlockingWaits(NodeStatus status)
+    {
+        var waits = status
+            .Reported.Where(finding => finding.Severity == Severity.Critical && ProtectiveWaits.Contains(finding.Kind))
+            .ToList();
+        foreach (var finding in waits.ExceptBy(_loggedWaits.Select(GetKey), GetKey))
+        {
+            LogFinding(_logger, finding, finding.Advice, finding.Command);
+        }
+
+        _loggedWaits = waits;
     }
 
     /// <summary>Returns the one member that reports the findings about the whole cluster.</summary>

@@ -20,6 +20,9 @@ internal sealed class SuspendedProcess : IDisposable
     /// </summary>
     public static SuspendedProcess SuspendCheckpointer(TestNode source) => Suspend(source, "checkpointer");
 
+    /// <summary>Suspends the only WAL sender, so that no further WAL leaves the host.</summary>
+    public static SuspendedProcess SuspendWalSender(TestNode primary) => Suspend(primary, "walsender");
+
     /// <summary>Suspends the startup process, which blocks WAL replay and a promotion.</summary>
     public static SuspendedProcess SuspendStartup(TestNode replica) => Suspend(replica, ": startup");
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Tests.Provisioning;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
@@ -82,6 +83,63 @@ public class UnarchivedWalTests
         await WaitUntilArchivedAsync(a, shared);
         Assert.NotEqual(fork.Hash, Hash(Path.Combine(GetArchive(a), fork.Name)));
         Assert.Null(Hash(Path.Combine(GetArchive(a), diverged.Name)));
+    }
+
+    [Fact]
+    public async Task KeepsSegmentsWithoutCopying_AcrossFailedAndRepeatedRewinds()
+    {
+        await using var a = await StartPrimaryAsync(change: EnableArchiving);
+        await using var b = await a.StartReplicaAsync("b", EnableArchiving);
+        var shared = await WriteAsync(a);
+        var identity = UnixFileSystem.GetIdentity(GetWalPath(a, shared.Name));
+        await DivergenceSetup.DivergeAsync(a, b);
+        await a.StopAsync(StopMode.Immediate);
+
+        // pg_rewind refuses such a source only after the files have been saved.
+        await SetFullPageWritesAsync("off");
+        Assert.Equal(RewindOutcome.Failed, (await a.Server.RewindAsync(b.Upstream, Cancellation)).Outcome);
+        await SetFullPageWritesAsync("on");
+        await a.RestartAgentAsync();
+        await RewindAndFollowAsync(a, b);
+
+        // The source of the next rewind has a backlog of its own.
+        var sharedOfB = await WriteAsync(b);
+        await Eventually.HoldsAsync(
+            "a has the segment",
+            WaitTimeout,
+            () => Hash(GetWalPath(a, sharedOfB.Name)) == sharedOfB.Hash,
+            Cancellation
+        );
+        await DivergenceSetup.PromoteAsync(a);
+        await a.QueryAsync("CHECKPOINT");
+        await WriteAsync(b);
+        await b.StopAsync(StopMode.Immediate);
+        await RewindAndFollowAsync(b, a);
+
+        Assert.Equal(identity, UnixFileSystem.GetIdentity(GetWalPath(a, $"haagent_unarchived/{shared.Name}")));
+        Assert.False(File.Exists(GetWalPath(b, $"haagent_unarchived/{shared.Name}")));
+        Directory.CreateDirectory(GetArchive(a));
+        await WaitUntilArchivedAsync(a, shared);
+        await WaitUntilArchivedAsync(b, sharedOfB);
+
+        async Task SetFullPageWritesAsync(string value)
+        {
+            await b.QueryAsync($"ALTER SYSTEM SET full_page_writes = {value}");
+            await b.QueryAsync("SELECT pg_reload_conf()::text");
+            await Eventually.HoldsAsync(
+                "the setting is reloaded",
+                WaitTimeout,
+                async () => await b.QueryAsync("SHOW full_page_writes") == value,
+                Cancellation
+            );
+        }
+
+        static async Task RewindAndFollowAsync(TestServer target, TestServer source)
+        {
+            var rewind = await target.Server.RewindAsync(source.Upstream, Cancellation);
+            Assert.True(rewind.Outcome == RewindOutcome.Done, rewind.Detail);
+            await DivergenceSetup.FollowAsync(target, source);
+        }
     }
 
     [Fact]

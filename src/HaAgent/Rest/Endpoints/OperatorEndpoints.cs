@@ -11,7 +11,7 @@ namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
 /// Forwards the requests of operators to the HA loop, which decides and acts. Only the cancellation of a scheduled
-/// switchover is written directly to the DCS.
+/// switchover and the permission to discard WAL bypass the loop.
 /// </summary>
 internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
 {
@@ -39,6 +39,7 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
             .MapPost("/reinitialize", ReinitializeAsync)
             .Describe("Start to replace the data directory of this replica", 200)
             .WithMetadata(new EndpointInput("""{"force":false,"from_leader":false}"""));
+        routes.MapPost("/allow-wal-loss", AllowWalLoss).Describe("Let a repair discard WAL that cannot be saved", 200);
         routes.MapPost("/reload", Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
@@ -48,6 +49,14 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
         routes.MapPost("/sigterm", () => HttpReply.Text(202, "shutdown scheduled")).Describe("Has no effect", 202);
         routes.MapPost("/citus", RestPipeline.Unsupported).ExcludeFromDescription();
         routes.MapPost("/mpp", RestPipeline.Unsupported).ExcludeFromDescription();
+    }
+
+    private HttpReply AllowWalLoss(HttpRequest request)
+    {
+        const string Message = "for ten minutes, a repair may discard WAL that cannot be saved";
+        agent.AllowWalLoss();
+        agent.RecordRequest(Message, request.GetOrigin());
+        return HttpReply.Text(200, Message);
     }
 
     private HttpReply Reload(HttpRequest request) =>

@@ -35,6 +35,9 @@ internal sealed record RestDependencies
     /// <summary>Records a message about an action that bypasses the HA loop.</summary>
     public Action<string, RequestOrigin> RecordRequest { get; init; } = static (_, _) => { };
 
+    /// <summary>Lets a repair discard the WAL that it cannot save.</summary>
+    public Action AllowWalLoss { get; init; } = static () => { };
+
     public required TimeProvider Clock { get; init; }
     public required ILoggerFactory LoggerFactory { get; init; }
 
