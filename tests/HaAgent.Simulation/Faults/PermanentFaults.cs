@@ -27,6 +27,7 @@ internal static class PermanentFaults
         new("server cannot start", CrashAndPreventStart),
         new("disk full", (_, node) => node.Server.SetDiskFull(true)),
         new("tables cannot grow", (_, node) => node.Server.Faults.IsDiskNearlyFull = true),
+        new("archive down", (context, node) => ArchiveOutage.Begin(context, node)),
         new("disk hangs", (_, node) => node.Server.Hang(HangKind.Disk)),
         new("smart shutdown", (_, node) => node.BeginSmartShutdown()),
         new("cut from etcd", (context, node) =>

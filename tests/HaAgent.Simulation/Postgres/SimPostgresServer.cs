@@ -29,6 +29,7 @@ internal sealed class SimPostgresServer : IGuardedServer
     public SimHost Host { get; }
     public SimPostgresEnvironment Environment { get; }
     public SimDirectory Directory { get; private set; } = new();
+    public SimWalVolume WalVolume { get; } = new();
     public SimServerFaults Faults { get; }
     public SimRandom Random { get; }
 

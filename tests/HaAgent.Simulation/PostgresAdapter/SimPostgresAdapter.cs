@@ -340,7 +340,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     }
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
-        RunStepAsync(() => _directoryJobs.DiscardAsync(reason));
+        RunStepAsync(() =>
+            _rejoinJobs.SaveUnarchivedWal() is { } problem
+                ? Task.FromResult<string?>(problem)
+                : _directoryJobs.DiscardAsync(reason)
+        );
 
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) =>
         AwaitThenPollAsync(ApplyNowAsync(plan, cancellationToken));

@@ -234,11 +234,24 @@ internal sealed class SimRejoinJobs(
         return null;
     }
 
+    /// <summary>Saves the unarchived WAL before a repair. Returns an error message, or null on success.</summary>
+    public string? SaveUnarchivedWal()
+    {
+        var isSaved = context.Server.WalVolume.TrySave();
+        cache.Publish(cache.Latest with { IsWalSaveBlocked = !isSaved });
+        return isSaved ? null : "the unarchived WAL cannot be saved";
+    }
+
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
     {
         if (await PrepareRewindAsync(cancellationToken).ConfigureAwait(false) is { } failure)
         {
             return failure;
+        }
+
+        if (SaveUnarchivedWal() is { } problem)
+        {
+            return new(RewindOutcome.NotStarted, problem);
         }
 
         var errorMessage = await directoryJobs

@@ -54,6 +54,14 @@ internal sealed partial class ScenarioRunner
                 isBackendCrash: groups[2].Value == "backend"
             )
         ),
+        (@"unarchived WAL fills (\d+)% of (\w+)'s separate WAL volume", (runner, groups) =>
+        {
+            var volume = runner.GetNode(groups[2].Value).Server.WalVolume;
+            (volume.Unarchived, volume.IsSeparate) = (ParseInt(groups[1].Value) / 100.0, true);
+        }),
+        (@"an operator allows (\w+) to lose WAL", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.WalVolume.IsLossAllowed = true
+        ),
         (@"(\w+)'s tables cannot grow", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.IsDiskNearlyFull = true
         ),
