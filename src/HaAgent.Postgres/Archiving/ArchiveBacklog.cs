@@ -138,12 +138,17 @@ internal sealed class ArchiveBacklog(ServerContext context)
     }
 
     /// <summary>Saves the files outside the data directory, if possible without copying them.</summary>
+    /// <param name="canHideFiles">Whether files of the leader can be hidden from pg_rewind.</param>
     /// <returns>The segments that pg_rewind must not copy from the leader, or null if there are none.</returns>
-    public SharedSegments? SaveBeforeRewind(DivergenceFacts facts, CancellationToken cancellationToken)
+    public SharedSegments? SaveBeforeRewind(
+        DivergenceFacts facts,
+        bool canHideFiles,
+        CancellationToken cancellationToken
+    )
     {
         RecordLeaderHistory(facts);
         var history = TimelineHistory.ReadFile(context.DataDirectory, facts.Local.Timeline)?.Lines ?? [];
-        var fork = DivergedBranch.Find(facts.Local.Timeline, history, facts).Fork;
+        var fork = canHideFiles ? DivergedBranch.Find(facts.Local.Timeline, history, facts).Fork : Lsn.Unknown;
 
         // pg_rewind overwrites files in place, so a hard link would not protect those that return to pg_wal.
         SaveLocal(needsCopy: name => Kept.IsLinked(name) && !EndsBefore(name, fork), cancellationToken);
@@ -166,7 +171,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
         return new([.. shared], new FileInfo(Kept.GetPath(shared[0])).Length, CopyLimit: fork.Value + space);
     }
 
-    /// <summary>Returns the shared segments to <c>pg_wal</c>, and disowns the files that pg_rewind has copied.</summary>
+    /// <summary>Returns the shared segments to <c>pg_wal</c>, and disowns the files copied from the leader.</summary>
     /// <param name="shared">The result of <see cref="SaveBeforeRewind"/>.</param>
     public void RestoreAfterRewind(SharedSegments? shared)
     {

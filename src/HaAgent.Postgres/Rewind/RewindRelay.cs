@@ -40,6 +40,9 @@ internal sealed class RewindRelay : IAsyncDisposable
     public RewindRelay(Func<CancellationToken, Task<SqlSession>> connect, SharedSegments? shared) =>
         (_connect, _shared) = (connect, shared);
 
+    /// <summary>Whether the socket can be created. A container may have no writable temporary directory.</summary>
+    public static bool IsAvailable => UnixFileSystem.IsDirectoryWritable(Path.GetTempPath());
+
     /// <summary>Returns whether a path in a data directory names a PostgreSQL socket or its lock file.</summary>
     public static bool IsSocket(ReadOnlySpan<byte> path) =>
         path[(path.LastIndexOf((byte)'/') + 1)..].StartsWith(".s.PGSQL."u8);

@@ -128,7 +128,7 @@ public class ArchiveOutageTests : ClusterTestBase
         return hashes;
     }
 
-    /// <summary>Kills the host after it has written WAL that the standby lacks, and starts it after the failover.</summary>
+    /// <summary>Kills the host with WAL that the standby lacks, and starts it after the failover.</summary>
     private async Task RebootAsync(TestNode primary)
     {
         using (SuspendedProcess.SuspendWalSender(primary))

@@ -7,7 +7,7 @@ internal sealed class SimWalVolume
     /// <summary>The fraction of the volume that unarchived WAL occupies. At 1, the volume is full.</summary>
     public double Unarchived { get; set; }
 
-    /// <summary>Whether a repair must copy the files to another volume of the same size instead of linking them.</summary>
+    /// <summary>Whether a repair must copy the files to another volume of the same size.</summary>
     public bool IsSeparate { get; set; }
 
     /// <summary>Whether the operator has run <c>haagentctl allow-wal-loss</c>.</summary>
