@@ -225,7 +225,7 @@ public sealed partial record NodeState
                 Divergence = Divergence.WithRewindCompleted(wasDataChanged: false),
                 Server = Server.WithoutRepairBackoff(),
             },
-            RewindOutcome.NotStarted => RecordRepairFailure(at),
+            RewindOutcome.NotStarted => this with { Server = Server.WithRewindPostponed(at) },
             _ => this with
             {
                 Divergence = Divergence.WithRepairFailed(),

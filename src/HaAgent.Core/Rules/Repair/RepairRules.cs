@@ -174,7 +174,12 @@ internal static class RepairRules
     private static Decision? WaitForRepair(NodeView view)
     {
         var hasRepairSource = view.HasOtherLeader() || view.GetRemotePrimary() is { HasAddress: true };
-        if (!hasRepairSource || !view.HasDiverged() || !IsRepairAllowed(view))
+
+        // After a postponed rewind, the timelines are compared before any start. A diverged standby would report its
+        // own WAL as flushed, and so confirm synchronous commits that it has never received.
+        var awaitsComparison = view.IsBackingOff(view.State.Server.RewindPostponedAt) && HasConsistentControlFile(view);
+        var mayHaveDiverged = view.HasDiverged() || awaitsComparison;
+        if (!hasRepairSource || !mayHaveDiverged || !IsRepairAllowed(view))
         {
             return null;
         }

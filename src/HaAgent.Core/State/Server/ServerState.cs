@@ -92,6 +92,9 @@ public sealed record ServerState
     /// <summary>When creating or repairing the data directory last failed.</summary>
     public Instant? RepairFailedAt { get; internal init; }
 
+    /// <summary>When a rewind last ended before pg_rewind had changed anything, for a cause that may pass.</summary>
+    public Instant? RewindPostponedAt { get; internal init; }
+
     public ReplicaCreationBackoff CreationBackoff { get; internal init; }
 
     /// <summary>
@@ -327,7 +330,9 @@ public sealed record ServerState
         };
 
     /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
-    internal ServerState WithoutRepairBackoff() => this with { RepairFailedAt = null };
+    internal ServerState WithRewindPostponed(Instant at) => WithRepairFailed(at) with { RewindPostponedAt = at };
+
+    internal ServerState WithoutRepairBackoff() => this with { RepairFailedAt = null, RewindPostponedAt = null };
 
     /// <summary>
     /// Marks the applied configuration as possibly stale. Called when the configuration files may change, even if the
