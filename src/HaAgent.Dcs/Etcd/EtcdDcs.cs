@@ -273,16 +273,30 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
     public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken) =>
-        reloaded is EtcdBackend etcd ? ReloadCredentialsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;
+        reloaded is EtcdBackend etcd ? ReloadOptionsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;
 
     /// <summary>
-    /// Switches to the certificates of a reloaded configuration, and to its user name and password as soon as etcd
-    /// accepts them. A change to any other etcd setting requires a restart of the agent.
+    /// Switches to the addresses and certificates of a reloaded configuration, and to its user name and password as
+    /// soon as etcd accepts them. A change to any other etcd setting requires a restart of the agent.
     /// </summary>
-    public async Task ReloadCredentialsAsync(EtcdOptions reloaded, CancellationToken cancellationToken)
+    public async Task ReloadOptionsAsync(EtcdOptions reloaded, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(reloaded);
         _options.Tls?.Apply(reloaded.Tls);
+        if (
+            reloaded.Endpoints[0].Scheme != _options.Endpoints[0].Scheme
+            || reloaded.DiscoverMembers != _options.DiscoverMembers
+        )
+        {
+            _connection.Notices.Add(
+                "The new etcd addresses need a restart of the agent, because the protocol or the discovery has changed"
+            );
+        }
+        else if (reloaded.Endpoints[0].Scheme != EtcdOptions.SrvScheme)
+        {
+            _connection.Endpoints.UpdateFromConfiguration(reloaded.Endpoints, reloaded.DiscoverMembers);
+        }
+
         if (reloaded.User is { } user && _connection.Login.SetPendingUser(user))
         {
             var attempt = _connection.CreateAttempt(_connection.Endpoints.Current, cancellationToken);

@@ -69,6 +69,7 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
         {
             _connection.Options.Tls?.Apply(options.Tls);
             _connection.Options = _connection.Options with { Credentials = options.Credentials, Acls = options.Acls };
+            _connection.ReloadServers(options);
         }
 
         return Task.CompletedTask;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
@@ -37,6 +38,22 @@ public sealed class EtcdClusterTests : IAsyncLifetime
             () => agent.Connection.Endpoints.ServerCount == 3,
             EtcdTestAgent.Cancellation
         );
+    }
+
+    [Fact]
+    [Slow]
+    public async Task RefusesReloadedHost_OfAnotherCluster()
+    {
+        await using var other = await EtcdServers.StartAsync();
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts, Timing);
+        var reloaded = EtcdOptions.Read(new JsonObject { ["hosts"] = other.Hosts }, "batman", null, "a");
+        await agent.Dcs.ReloadOptionsAsync(reloaded, EtcdTestAgent.Cancellation);
+
+        await _etcd.KillAllAsync();
+
+        Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
+        Assert.Contains(reloaded.Endpoints[0], agent.Connection.Endpoints.All);
+        Assert.Empty(await other.ReadAllAsync("/"));
     }
 
     [Theory]

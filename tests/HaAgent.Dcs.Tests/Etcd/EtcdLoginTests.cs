@@ -149,7 +149,7 @@ public sealed class EtcdLoginTests : IAsyncLifetime
     {
         var section = CreateSection(password, user);
         section["hosts"] = _etcd.Hosts;
-        return (agent ?? _agent).Dcs.ReloadCredentialsAsync(
+        return (agent ?? _agent).Dcs.ReloadOptionsAsync(
             EtcdOptions.Read(section, "batman", "service", "a"),
             EtcdTestAgent.Cancellation
         );

@@ -97,6 +97,21 @@ public sealed class ZooKeeperContractTests(SharedZooKeeper servers)
             );
         });
 
+    [Theory]
+    [InlineData("127.0.0.1:1,", true)]
+    [InlineData("", false)]
+    public Task UsesReloadedHosts_OnlyIfOneServerRemains(string remaining, bool isUsed) =>
+        TestAsync(async () =>
+        {
+            _section["hosts"] = "127.0.0.1:1";
+            var agent = StartAgent("a");
+
+            _section["hosts"] = remaining + servers.Value.Endpoints[0];
+            await agent.ReloadAsync(CreateBackend(Scope, "a"), Cancellation);
+
+            Assert.Equal(isUsed, await agent.ReadFreshAsync(Deadline, Cancellation) is DcsReading.Available);
+        });
+
     [Fact]
     public Task WaitsForLastRenewal_WhenSessionEndsEarly() =>
         TestAsync(async () =>

@@ -111,6 +111,9 @@ public sealed class EtcdServer : DcsServer
         Directory.Move(restored, DataDirectory);
     }
 
+    /// <summary>Makes the first start join a running cluster, to which the member has been added.</summary>
+    internal void JoinExistingCluster() => _arguments.AddRange(["--initial-cluster-state", "existing"]);
+
     /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing.Dcs;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
@@ -7,15 +8,16 @@ namespace HaAgent.Testing.Etcd;
 public sealed class EtcdServers : DcsServers
 {
     private readonly EtcdGateway _gateway = new();
+    private readonly List<EtcdServer> _members;
     private readonly TempDirectory? _ownedDirectory;
 
     private EtcdServers(IReadOnlyList<EtcdServer> members, TempDirectory? ownedDirectory)
     {
-        Members = members;
+        _members = [.. members];
         _ownedDirectory = ownedDirectory;
     }
 
-    public override IReadOnlyList<EtcdServer> Members { get; }
+    public override IReadOnlyList<EtcdServer> Members => _members;
 
     public override TestDcsKind Kind => TestDcsKind.Etcd;
 
@@ -39,6 +41,48 @@ public sealed class EtcdServers : DcsServers
             await servers.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Removes a member on the loopback address, and adds one with other ports.</summary>
+    /// <param name="directory">The directory for the new member's data and log.</param>
+    public async Task ReplaceAsync(EtcdServer old, string directory)
+    {
+        var list = await EtcdCtl.RunAsync(old.Endpoint, "member", "list");
+        var id = list.Split('\n').Select(line => line.Split(", ")).Single(fields => fields.Contains(old.Name))[0];
+        await old.StopAsync();
+        await old.DisposeAsync();
+        _members.Remove(old);
+        await ChangeMembersAsync("remove", id);
+
+        var (name, ports) = ($"{old.Name}-new", new EtcdPorts(Ports.Lease(), Ports.Lease(), Ports.Lease()));
+        var peerUrl = $"http://127.0.0.1:{ports.Peer}";
+        await ChangeMembersAsync("add", name, "--peer-urls", peerUrl);
+        var peers = Members
+            .Select(member => $"{member.Name}=http://127.0.0.1:{member.PeerPort}")
+            .Append($"{name}={peerUrl}");
+        var added = new EtcdServer(
+            new(),
+            name,
+            TempDirectory.CreateIn(directory, name),
+            ports,
+            string.Join(',', peers)
+        );
+        _members.Add(added);
+        added.JoinExistingCluster();
+        added.Start();
+        await WaitUntilHealthyAsync();
+
+        // etcd refuses a change until its members have been connected for five seconds.
+        Task ChangeMembersAsync(params string[] arguments) =>
+            Eventually.HoldsAsync("etcd accepts the change", TimeSpan.FromSeconds(60), async () =>
+                (
+                    await CommandRunner.RunAsync(
+                        InstalledPrograms.EtcdCtl,
+                        ["--endpoints", Hosts, "member", .. arguments],
+                        TimeSpan.FromSeconds(30)
+                    )
+                ).ExitCode == 0
+            );
     }
 
     public override JsonObject BuildAgentSection(string nodeName) =>

@@ -279,6 +279,15 @@ internal sealed class EtcdConnection : DcsConnection
             return reply;
         }
 
+        // The other agents may still use the former cluster, and would elect a second leader there.
+        if (attempt.Endpoint.IsUnverified && TermTracker.IsOtherCluster(method.GetHeader(response)))
+        {
+            return GrpcStatus
+                .StaleMember("the reloaded address belongs to another etcd cluster")
+                .WithEndpoint(attempt.Endpoint);
+        }
+
+        attempt.Endpoint.IsUnverified = false;
         var isLinearizableRead = request is RangeRequest { Serializable: false };
         if (TermTracker.CheckHeader(method.GetHeader(response), knownTerm, isLinearizableRead) is { } rejection)
         {

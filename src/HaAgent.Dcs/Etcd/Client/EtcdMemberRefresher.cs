@@ -8,15 +8,19 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// <summary>Periodically updates the endpoints from etcd's member list, and checks the etcd version once.</summary>
 internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 {
-    private static readonly TimeSpan FirstRefreshInterval = TimeSpan.FromSeconds(300);
+    /// <summary>
+    /// etcd does not announce a change of its members, and the agent must know a new one before the last known one is
+    /// removed. The interval is just below the default <c>loop_wait</c>, so that a refresh follows each periodic read.
+    /// </summary>
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(9);
 
     private Instant _nextRefreshAt = Instant.Zero;
     private bool _isVersionChecked;
     private string _loggedMembers = "";
 
     /// <summary>
-    /// Refreshes the member list if a refresh is due: at startup, five minutes later, then at intervals of ten times
-    /// <c>ttl</c>, and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
+    /// Refreshes the member list if a refresh is due: at startup, after each <see cref="RefreshInterval"/>,
+    /// and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
     /// the etcd version, unless that has been done. If a request fails, the next call retries it.
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt)
@@ -42,8 +46,7 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
         }
 
         connection.MembersMayHaveChanged = false;
-        var refreshInterval = connection.Timing.Ttl * 10;
-        _nextRefreshAt = connection.Now + (_nextRefreshAt == Instant.Zero ? FirstRefreshInterval : refreshInterval);
+        _nextRefreshAt = connection.Now + RefreshInterval;
         var otherMemberUrls = new List<Uri>();
         var memberCount = 0;
         foreach (var member in list.Members.Where(member => member.ClientURLs.Count > 0 && !member.IsLearner))

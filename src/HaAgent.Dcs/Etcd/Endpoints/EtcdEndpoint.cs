@@ -27,6 +27,9 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
 
     public Uri Address { get; } = address;
 
+    /// <summary>Whether a reload has added the address, and it is not known to belong to the same cluster.</summary>
+    public bool IsUnverified { get; set; }
+
     /// <summary>Records a failed call.</summary>
     /// <param name="isLeaderChange">Whether the server aborted the call because it has a new Raft leader.</param>
     public void RecordFailure(Instant at, bool isLeaderChange)

@@ -9,9 +9,9 @@ internal sealed class EtcdEndpoints : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly Func<Uri, IGrpcChannel> _connect;
-    private readonly ImmutableArray<Uri> _configured;
     private readonly Random _random;
     private readonly Dictionary<Uri, EtcdEndpoint> _endpointsByAddress = [];
+    private ImmutableArray<Uri> _configured;
     private ImmutableArray<Uri> _addresses;
     private volatile EtcdEndpoint _current;
     private CancellationTokenSource _switchSource = new();
@@ -111,6 +111,7 @@ internal sealed class EtcdEndpoints : IDisposable
 
             _addresses = [.. new[] { responder.Address }.Concat(shuffled).Concat(_configured).Distinct()];
             _serverCount = Math.Max(1, memberCount);
+            Array.ForEach(shuffled, member => GetOrAddEndpoint(member).IsUnverified = false);
             if (!_addresses.Contains(_current.Address))
             {
                 // The current endpoint is not in the new list, but calls may still be using it. Keep it open, and put
@@ -123,6 +124,23 @@ internal sealed class EtcdEndpoints : IDisposable
                 _endpointsByAddress.Remove(removed, out var endpoint);
                 endpoint!.Dispose();
             }
+        }
+    }
+
+    /// <summary>Replaces the configured endpoints. The current endpoint stays in use until it fails.</summary>
+    /// <param name="discoversMembers">Whether the known endpoints are kept until the next member list.</param>
+    public void UpdateFromConfiguration(ImmutableArray<Uri> configured, bool discoversMembers)
+    {
+        lock (_lock)
+        {
+            foreach (var added in configured.Except(_addresses))
+            {
+                GetOrAddEndpoint(added).IsUnverified = true;
+            }
+
+            var kept = discoversMembers ? _addresses : [_current.Address];
+            (_configured, _addresses) = (configured, [.. kept.Union(configured)]);
+            _serverCount = discoversMembers ? _serverCount : _addresses.Length;
         }
     }
 

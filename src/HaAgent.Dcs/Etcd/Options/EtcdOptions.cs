@@ -167,22 +167,22 @@ internal static class EtcdSchema
 
     /// <summary>Some or all of the etcd members. The agent discovers the others.</summary>
     /// <value>one address is required</value>
-    public static readonly Setting<string[]?> Hosts = Section.Optional("hosts", HostList, AtStartup);
+    public static readonly Setting<string[]?> Hosts = Section.Optional("hosts", HostList);
 
     /// <summary>One etcd member.</summary>
     /// <value>one address is required</value>
-    public static readonly Setting<string?> Host = Section.Optional("host", DcsSchema.Address, AtStartup);
+    public static readonly Setting<string?> Host = Section.Optional("host", DcsSchema.Address);
 
     /// <summary>The port for the entries of <c>hosts</c> and <c>host</c> that have none.</summary>
-    public static readonly Setting<int?> Port = Section.Add("port", PortNumber, DefaultPort, AtStartup);
+    public static readonly Setting<int?> Port = Section.Add("port", PortNumber, DefaultPort);
 
     /// <summary>One etcd member, such as <c>https://10.0.0.1:2379</c>.</summary>
     /// <value>one address is required</value>
-    public static readonly Setting<Uri?> Url = Section.Optional("url", DcsSchema.Url(DefaultPort), AtStartup);
+    public static readonly Setting<Uri?> Url = Section.Optional("url", DcsSchema.Url(DefaultPort));
 
     /// <summary>A proxy in front of etcd. The agent connects to no other address.</summary>
     /// <value>one address is required</value>
-    public static readonly Setting<Uri?> Proxy = Section.Optional("proxy", DcsSchema.Url(DefaultPort), AtStartup);
+    public static readonly Setting<Uri?> Proxy = Section.Optional("proxy", DcsSchema.Url(DefaultPort));
 
     /// <summary>The configured addresses are proxies, so the agent does not discover other members.</summary>
     public static readonly Setting<bool> UseProxies = Section.Add("use_proxies", Flag, false, AtStartup);

@@ -46,6 +46,15 @@ internal sealed class RaftTermTracker
     /// <summary>The highest term seen in this epoch.</summary>
     public ulong Term => Known.Term;
 
+    /// <summary>Returns whether a response comes from another cluster than the earlier responses.</summary>
+    public bool IsOtherCluster(ResponseHeader? header)
+    {
+        lock (_lock)
+        {
+            return _clusterId != 0 && header?.ClusterId != _clusterId;
+        }
+    }
+
     /// <summary>
     /// Ends <paramref name="epoch"/> and starts the next one, because etcd has lost data. Does nothing if that epoch
     /// has already ended.
@@ -87,8 +96,8 @@ internal sealed class RaftTermTracker
                 return GrpcStatus.Unconfirmed("etcd was replaced or restored while the request was in flight");
             }
 
-            var isOtherCluster = _clusterId != 0 && header.ClusterId != _clusterId;
-            var isRestoredOrReplaced = isOtherCluster || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
+            var isRestoredOrReplaced =
+                IsOtherCluster(header) || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
             if (!isRestoredOrReplaced && header.RaftTerm < _known.Term)
             {
                 return GrpcStatus.StaleMember(

@@ -30,11 +30,27 @@ internal sealed class ZooKeeperConnection(
     public ZooKeeperException? LastError { get; private set; }
 
     /// <summary>The server for the next connection.</summary>
-    public Uri Server => Options.Servers[_server];
+    /// <remarks>A reload may have shortened the list.</remarks>
+    public Uri Server => Options.Servers.ElementAtOrDefault(_server) ?? Options.Servers[0];
 
     /// <summary>The timeout of one attempt, which leaves time to try each server.</summary>
     public TimeSpan RequestTimeout =>
         TimeSpan.FromTicks(Math.Max(MinTimeout.Ticks, Timing.RetryTimeout.Ticks / Math.Max(2, Options.Servers.Length)));
+
+    /// <summary>Uses the reloaded servers for new connections, if they belong to the same ensemble.</summary>
+    /// <remarks>An ensemble has no ID, so a server that is in both lists serves as the evidence.</remarks>
+    public void ReloadServers(ZooKeeperOptions reloaded)
+    {
+        if (reloaded.Keys.Prefix != Options.Keys.Prefix || !reloaded.Servers.Intersect(Options.Servers).Any())
+        {
+            Notices.Add(
+                "The new zookeeper.hosts needs a restart of the agent, because the chroot path or every server has changed"
+            );
+            return;
+        }
+
+        Options = Options with { Servers = reloaded.Servers };
+    }
 
     public void RecordFailure(Uri server, ZooKeeperException error)
     {

@@ -105,8 +105,7 @@ internal static class ZooKeeperSchema
     /// <summary>The servers. The default port is 2181. The last entry may end with a chroot path.</summary>
     public static readonly Setting<string[]?> Hosts = Section.Optional(
         "hosts",
-        ListOf(Scalar.Named("HOST or HOST:PORT").Where(IsHost)),
-        AtStartup
+        ListOf(Scalar.Named("HOST or HOST:PORT").Where(IsHost))
     );
 
     /// <summary>Whether connections use TLS.</summary>
