@@ -82,6 +82,13 @@ public sealed record NodeView(
     public TimeSpan LeaseExpiry => LeaseTerms.GetExpiry(Settings.Ttl);
 
     /// <summary>
+    /// How often a member without the leader lock renews its session. <c>loop_wait</c> is validated only against
+    /// <c>ttl</c>, so a shorter session is renewed at least three times within its timeout.
+    /// </summary>
+    public TimeSpan SessionRenewalInterval =>
+        LeaseExpiry < Settings.Ttl && LeaseExpiry / 3 < Settings.LoopWait ? LeaseExpiry / 3 : Settings.LoopWait;
+
+    /// <summary>
     /// The current write authority, which is the permission to accept writes until a deadline. During a pause the
     /// authority has no deadline, because the operator is in control.
     /// </summary>

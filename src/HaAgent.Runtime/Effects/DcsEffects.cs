@@ -34,6 +34,8 @@ internal sealed class DcsEffects(
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
+    private readonly RepeatFilter _refusals = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
+
     public IFloatingIp? FloatingIp { get; init; }
 
     private Instant Now => Instant.Now(loop.Clock);
@@ -392,8 +394,11 @@ internal sealed class DcsEffects(
                 );
                 break;
             case LeaseOutcome.NotHeld:
-                // Losing an election to another candidate is normal.
-                var level = request == DcsRequest.Acquiring ? LogLevel.Information : LogLevel.Warning;
+                // Losing an election to another candidate is normal. Repeated refusals in one election add nothing.
+                var level =
+                    request == DcsRequest.Acquiring
+                        ? _refusals.GetLevel("election", $"{view.State.Dcs.Loss?.At.Ticks}")
+                        : LogLevel.Warning;
                 EffectsLog.LeaseNotHeld(loop.Logger, level, result.Detail);
                 break;
             case LeaseOutcome.Unknown:

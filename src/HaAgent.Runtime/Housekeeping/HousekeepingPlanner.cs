@@ -163,6 +163,6 @@ internal static class HousekeepingPlanner
     /// </summary>
     private static bool IsSessionRenewalDue(NodeView view) =>
         view.State.Housekeeping.SessionRenewedAt is not { } renewedAt
-        || view.At >= renewedAt + view.Settings.LoopWait
+        || view.At >= renewedAt + view.SessionRenewalInterval
         || (view.IsTick && view.At >= renewedAt + (view.Settings.LoopWait / 2));
 }

@@ -83,10 +83,7 @@ internal sealed class HousekeepingRunner(
                 // A task that is blocked on a hung disk ignores its timeout. The round must continue without it.
                 var ended = new WakeUp();
                 loop.Background.Track(RunAndNotifyAsync(view, task, ended));
-                await ended.SleepAsync(
-                    loop.Clock,
-                    Instant.Now(loop.Clock) + GetTaskTimeout(view.Settings) + CancellationGrace
-                );
+                await ended.SleepAsync(loop.Clock, Instant.Now(loop.Clock) + GetTaskWait(view) + CancellationGrace);
             }
         }
         finally
@@ -103,6 +100,13 @@ internal sealed class HousekeepingRunner(
     /// two tasks can time out before the session expires.
     /// </summary>
     internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
+
+    /// <summary>
+    /// Returns how long a round waits for one task. If the DCS grants less than <c>ttl</c>, the round continues before
+    /// the task times out.
+    /// </summary>
+    private static TimeSpan GetTaskWait(NodeView view) =>
+        view.LeaseExpiry < view.Settings.Ttl ? view.LeaseExpiry / 4 : GetTaskTimeout(view.Settings);
 
     private async Task RunAndNotifyAsync(NodeView view, HousekeepingTask task, WakeUp ended)
     {

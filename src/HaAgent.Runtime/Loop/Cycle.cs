@@ -43,6 +43,7 @@ internal sealed class Cycle(
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
     private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
+    private readonly RepeatFilter _electionSteps = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _guardFiringLogged;
@@ -289,7 +290,7 @@ internal sealed class Cycle(
         else if (IsNewDecision(result))
         {
             CrashLog.Write(loop.Logger, view, result.Decision);
-            LoopLog.Decided(loop.Logger, GetLevel(result.Decision), text, result.RuleId, reason.Id);
+            LoopLog.Decided(loop.Logger, GetLevel(view, result.Decision), text, result.RuleId, reason.Id);
         }
 
         if (!IsRoutine(result))
@@ -318,6 +319,12 @@ internal sealed class Cycle(
     /// </summary>
     private bool IsNewDecision(RuleDecision result) =>
         !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
+
+    /// <summary>A candidate repeats the same steps twice a second for as long as the DCS refuses the lock.</summary>
+    private LogLevel GetLevel(NodeView view, Decision decision) =>
+        view.IsLeaderless() && decision is Decision.AcquireLock or Decision.PollPeers or Decision.Wait
+            ? _electionSteps.GetLevel($"{decision.Reason.Id}", $"{view.State.Dcs.Loss?.At.Ticks}")
+            : GetLevel(decision);
 
     /// <summary>
     /// Returns the log level of a decision. If the lock is released because of a failure, a failover follows, so the

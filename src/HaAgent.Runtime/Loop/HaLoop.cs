@@ -317,6 +317,7 @@ public sealed class HaLoop : IDisposable
         var next = until is { } early ? Instant.Min(early, _nextTick) : _nextTick;
         var restartAt = _faults.Evaluate("the time of the scheduled restart", GetScheduledRestartTime, Instant.Never);
         next = Instant.Min(next, Instant.Min(GetNextAuthorityDeadline(), restartAt));
+        next = Instant.Min(next, GetSessionRenewalTime());
 
         if (_node.State.Server.UpstreamChangedAt is { } since && Now < since + LoopWait)
         {
@@ -398,6 +399,18 @@ public sealed class HaLoop : IDisposable
         _cycle.LastView is { } lastView && _node.State.ScheduledRestart is { } plan && plan.At > lastView.Utc
             ? lastView.ToInstant(plan.At)
             : Instant.Never;
+
+    /// <summary>Returns when to renew a session that cannot wait for a tick, or <see cref="Instant.Never"/>.</summary>
+    private Instant GetSessionRenewalTime()
+    {
+        if (_cycle.LastView is not { } view || view.SessionRenewalInterval == view.Settings.LoopWait)
+        {
+            return Instant.Never;
+        }
+
+        var dueAt = _node.State.Housekeeping.SessionRenewedAt + view.SessionRenewalInterval;
+        return dueAt is { } at && at > view.At ? at : Instant.Never;
+    }
 
     private TimeSpan? GetStandbyProbeDelay() =>
         _cycle.LastView is { } lastView ? SyncPolicy.GetProbeInterval(lastView) : null;
