@@ -13,6 +13,7 @@ using HaAgent.Net;
 using HaAgent.Platform;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Persistence;
+using HaAgent.Postgres.Preflight;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
@@ -429,6 +430,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             LogRecordsLost = () => _log.RecordsLost,
             DcsRoundTrips = () => _dcs.RoundTrips,
             Catalog = () => _postgres.Catalog,
+            FindLockouts = proposed => HbaCheck.FindNewLockouts(_postgres.Configuration, proposed),
             GetFindingsAsync = services.GetRequiredService<CheckRunner>().RefreshAsync,
             Endpoints = [.. services.GetServices<IRestEndpoints>()],
             Metrics = (writer, status) => metrics.ForEach(write => write(writer, status)),

@@ -51,7 +51,47 @@ internal static class ChangeValidator
             await ValidateOnMemberAsync(context, cluster, settings);
         }
 
+        if (GetLoginSettings(changes).Count > 0)
+        {
+            await CheckLockoutsAsync(context, cluster, GetLoginSettings(after));
+        }
+
         WarnAboutOverriddenSettings(context, validated.Document, changes);
+    }
+
+    /// <summary>Returns the keys of the <c>postgresql</c> section that decide whether the agent can log in.</summary>
+    private static JsonObject GetLoginSettings(JsonObject document) =>
+        new(
+            from setting in document["postgresql"] as JsonObject ?? []
+            where
+                setting.Key is "database" or "use_unix_socket"
+                || setting.Key.StartsWith("pg_hba", StringComparison.Ordinal)
+            select KeyValuePair.Create(setting.Key, setting.Value?.DeepClone())
+        );
+
+    /// <summary>
+    /// Asks every member, because users and addresses are local settings. A member that does not respond must not
+    /// prevent a correction, so it is ignored.
+    /// </summary>
+    private static async Task CheckLockoutsAsync(CtlContext context, ClusterState cluster, JsonObject settings)
+    {
+        var body = new JsonObject { ["postgresql"] = settings };
+        foreach (var member in MemberSelection.LeaderFirst(cluster).Where(member => member.RunsHaAgent))
+        {
+            var response = await context.Api.SendAsync(HttpMethod.Post, member, "check-hba", body, MemberTimeout);
+            if (response.Status != 422)
+            {
+                continue;
+            }
+
+            var problem = $"postgresql.pg_hba on {member.Name}: {response.Text.TrimEnd()}";
+            if (!context.IsForced)
+            {
+                throw CreateRejection($"{problem}. The list replaces the whole file. Add the rules, or use --force.");
+            }
+
+            context.Log.Warning(problem);
+        }
     }
 
     private static void WarnAboutOverriddenSettings(CtlContext context, JsonObject document, JsonObject changes)

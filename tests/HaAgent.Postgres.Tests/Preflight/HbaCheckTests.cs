@@ -75,7 +75,37 @@ public sealed class HbaCheckTests : IDisposable
         Assert.Matches("/pg_hba.conf: .* pg_rewind could not", Assert.Single(GetWarnings(null, Bootstrap)));
     }
 
-    private List<string> GetWarnings(string? rules, string change = "{}")
+    [Theory]
+    [InlineData("host all,replication all all md5", false, 0)]
+    [InlineData("host all all localhost md5; hostssl replication +standbys .example.org cert", false, 0)]
+    [InlineData("host sameuser all 127.0.0.1 255.0.0.0 md5; host replication \\; all 192.0.2.0/24 md5", false, 0)]
+    [InlineData("hostnossl all,replication all all reject; hostssl all,replication all 0.0.0.0/0 md5", false, 0)]
+    [InlineData("host all,replication +guests all reject; host all,replication all samenet md5", false, 0)]
+    [InlineData("host replication all 10.0.0.1/32 reject; host all,replication all all md5", false, 0)]
+    [InlineData("local all postgres peer; host all all all reject; host replication all all md5", true, 0)]
+    [InlineData("include_dir rules", false, 0)]
+    [InlineData("host all all all md5", false, 1)]
+    [InlineData("host all,replication all all md5", true, 1)]
+    [InlineData("local all all peer; host all,replication all 10.0.0.0/8 md5", false, 1)]
+    [InlineData("host all postgres all reject; host all,replication all all md5", false, 1)]
+    [InlineData("host replication all 0.0.0.0/0 reject; host all,replication all all md5", false, 1)]
+    [InlineData("host shop app all md5", false, 2)]
+    public void FindsOnlyCertainLockouts(string rules, bool usesSocket, int count)
+    {
+        var section = new JsonObject { ["pg_hba"] = rules.Replace(';', '\n'), ["use_unix_socket"] = usesSocket };
+        var proposed = new JsonObject { ["postgresql"] = section };
+
+        Assert.Equal(
+            count,
+            HbaCheck.FindNewLockouts(Build(rules: null, """{"postgresql": {"pg_hba": null}}"""), proposed).Count()
+        );
+        Assert.Empty(HbaCheck.FindNewLockouts(Build("include local_rules_take_precedence", "{}"), proposed));
+    }
+
+    private List<string> GetWarnings(string? rules, string change = "{}") =>
+        [.. HbaCheck.GetWarnings(Build(rules, change))];
+
+    private PostgresEffectiveConfiguration Build(string? rules, string change)
     {
         var root = JsonNode
             .Parse(
@@ -97,6 +127,6 @@ public sealed class HbaCheckTests : IDisposable
         root["postgresql"]!["pg_hba"] = rules?.Replace(';', '\n');
         MergePatch.Apply(root, JsonNode.Parse(change)!.AsObject());
         var options = PostgresOptions.Read(root, "demo", "a");
-        return [.. HbaCheck.GetWarnings(PostgresEffectiveConfiguration.Build(options, []))];
+        return PostgresEffectiveConfiguration.Build(options, []);
     }
 }

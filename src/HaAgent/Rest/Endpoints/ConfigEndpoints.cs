@@ -30,6 +30,7 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
         actions.MapPatch("/config", PatchAsync).DescribeJson("Change settings; null removes one", 409);
         actions.MapPut("/config", PutAsync).DescribeJson("Replace the dynamic configuration", 502);
         actions.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
+        actions.MapPost("/check-hba", CheckHba).Describe("Find the logins that a pg_hba would lock out", 200, 422);
     }
 
     /// <summary>Any client may read the document, but only one that may change it sees its secrets.</summary>
@@ -128,6 +129,13 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
 
         var invalid = CheckedConfig.Validate(document, catalog: catalog).Invalid;
         return CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid");
+    }
+
+    private HttpReply CheckHba(HttpRequest request)
+    {
+        var document = CheckedConfig.Validate(ParseRequest(request).Body).Document;
+        var lockouts = string.Join("; ", agent.FindLockouts(document));
+        return lockouts.Length == 0 ? HttpReply.Text(200, "No lockout was found") : HttpReply.Text(422, lockouts);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
@@ -51,6 +52,9 @@ internal sealed record RestDependencies
     /// Returns the catalog of parameters that the local PostgreSQL server accepts; null if it is not known yet.
     /// </summary>
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
+
+    /// <summary>Describes the logins that the <c>pg_hba</c> of a dynamic configuration would lock out.</summary>
+    public Func<JsonObject, IEnumerable<string>> FindLockouts { get; init; } = static _ => [];
 
     /// <summary>
     /// How long a client may keep the HTTP server waiting. Must exceed one second, because Kestrel checks timeouts once
