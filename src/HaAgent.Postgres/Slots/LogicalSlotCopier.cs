@@ -7,6 +7,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Slots;
 
@@ -170,7 +171,8 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        if (context.Configuration.GetParameters(isPrimary: false).GetValueOrDefault("wal_level") != "logical")
+        var walLevel = context.Configuration.GetParameters(isPrimary: false).GetValueOrDefault("wal_level");
+        if (walLevel != "logical" && !context.Binary.LastVersion.Has(PostgresCapability.EffectiveWalLevel))
         {
             return "wal_level is not logical in the configuration";
         }
@@ -189,10 +191,16 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     )
     {
         await using var session = await context.ConnectAsync(Timeout, cancellationToken);
+        await WarnIfPluginIsUnlistedAsync(session, slot);
         var rows = await session.QueryAsync(PostgresQueries.SlotCapacity, slot.Name);
-        if (rows is not [[false, int freeSlots, string replay]])
+        if (rows is not [[false, int freeSlots, string replay, var effectiveWalLevel]])
         {
             return "";
+        }
+
+        if (effectiveWalLevel is not (null or "logical"))
+        {
+            return "effective_wal_level is not logical on this replica yet";
         }
 
         if (freeSlots <= plannedCopies)
@@ -213,6 +221,23 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         // Fails if the output plugin is not installed on this host.
         await session.ExecuteAsync(PostgresQueries.LoadLibrary(slot.Plugin!));
         return null;
+    }
+
+    /// <summary>
+    /// An unlisted plugin does not prevent the copy: a copy advances without its plugin, and after a failover the
+    /// consumer continues as soon as the list is corrected.
+    /// </summary>
+    private async Task WarnIfPluginIsUnlistedAsync(SqlSession session, PermanentSlot slot)
+    {
+        if (
+            await session.QueryAsync(PostgresQueries.OutputPluginLibraries) is [[string list]]
+            && !list.Split(',').Any(plugin => plugin.Trim().Trim('"') == slot.Plugin)
+        )
+        {
+            context.Warn(
+                $"Add {slot.Plugin} to output_plugin_libraries, or the slot {slot.Name} cannot be read after a failover to this member"
+            );
+        }
     }
 
     /// <summary>Returns why the WAL that the slot needs cannot be fetched, or null if it can.</summary>

@@ -220,8 +220,12 @@ internal static class PostgresQueries
     public const string SlotCapacity = """
         SELECT EXISTS (SELECT 1 FROM pg_replication_slots WHERE slot_name = $1),
                current_setting('max_replication_slots')::int4 - (SELECT count(*) FROM pg_replication_slots)::int4,
-               pg_last_wal_replay_lsn()::text
+               pg_last_wal_replay_lsn()::text,
+               current_setting('effective_wal_level', true) -- NULL before PostgreSQL 19
         """;
+
+    /// <summary>The permitted output plugins; NULL if the server is too old to restrict them.</summary>
+    public const string OutputPluginLibraries = "SELECT current_setting('output_plugin_libraries', true)";
 
     /// <summary>The <c>restart_lsn</c> of a slot on a standby, and the replay LSN.</summary>
     public const string SlotRestartAndReplay = """

@@ -56,6 +56,9 @@ internal sealed class SessionSettings
         ("session_preload_libraries", ""),
         ("temp_file_limit", "-1"),
         ("lc_messages", "C"),
+        // A tracked query waits while the extension compacts its file of query texts. Without the extension, PostgreSQL
+        // accepts the setting as a placeholder.
+        ("pg_stat_statements.track", "none"),
     ];
 
     /// <summary>Returns the settings for a session of the agent or of a PostgreSQL tool.</summary>

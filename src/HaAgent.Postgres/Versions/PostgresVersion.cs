@@ -117,6 +117,12 @@ internal enum PostgresCapability
 
     /// <summary>pg_upgrade transfers the planner statistics to this new version.</summary>
     UpgradedStatistics,
+
+    /// <summary>A logical slot raises <c>effective_wal_level</c>, so <c>wal_level = replica</c> is enough.</summary>
+    EffectiveWalLevel,
+
+    /// <summary><c>pg_hosts.conf</c> and the parameter <c>hosts_file</c> exist.</summary>
+    HostsFile,
 }
 
 /// <summary>
@@ -144,5 +150,7 @@ internal static class CapabilityTable
         (PostgresCapability.ChecksumsByDefault, 18, NoUpperBound),
         (PostgresCapability.UpgradableLogicalReplication, 17, NoUpperBound),
         (PostgresCapability.UpgradedStatistics, 18, NoUpperBound),
+        (PostgresCapability.EffectiveWalLevel, 19, NoUpperBound),
+        (PostgresCapability.HostsFile, 19, NoUpperBound),
     ];
 }

@@ -4,6 +4,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests.Slots;
 
@@ -17,8 +18,11 @@ public class LogicalSlotCopierTests
     [Fact]
     public async Task LetsSubscriberContinueOnPromotedReplica()
     {
-        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: CreateDynamicConfig());
-        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: CreateDynamicConfig());
+        // PostgreSQL 19 raises the level by itself.
+        var config = CreateDynamicConfig();
+        config["postgresql"]!["parameters"]!["wal_level"] = PostgresInstallation.Major < 19 ? "logical" : "replica";
+        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: config);
+        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: config);
         TestServer.AssertSucceeded(
             await primary.Server.ChangeSlotsAsync(
                 [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
@@ -28,6 +32,7 @@ public class LogicalSlotCopierTests
         await primary.QueryAsync("CREATE TABLE t (i int)");
         await primary.QueryAsync("CREATE PUBLICATION p FOR TABLE t");
         Assert.Equal("on", await replica.QueryAsync("SHOW hot_standby_feedback"));
+        await WaitForReplayAsync(primary, replica);
 
         var leaderSlots = await replica.Server.QueryLeaderSlotsAsync(
             primary.Upstream,
@@ -58,13 +63,7 @@ public class LogicalSlotCopierTests
             Lsn.TryParse(await primary.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"), out var confirmed)
         );
         await primary.QueryAsync("INSERT INTO t VALUES (2)");
-        Assert.True(Lsn.TryParse(await primary.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"), out var end));
-        await Eventually.HoldsAsync(
-            "the replica has replayed both rows",
-            TestServer.WaitTimeout,
-            async () => (await replica.ProbeAsync()).Replayed >= end,
-            TestServer.Cancellation
-        );
+        await WaitForReplayAsync(primary, replica);
 
         TestServer.AssertSucceeded(
             await replica.Server.ChangeSlotsAsync(
@@ -108,7 +107,10 @@ public class LogicalSlotCopierTests
         Assert.Contains($"WAL segment {segment}", await GetCopyProblemAsync(), StringComparison.Ordinal);
 
         replica.Server.Configure(replica.Options, []);
-        Assert.Contains("wal_level", await GetCopyProblemAsync(), StringComparison.Ordinal);
+        Assert.Equal(
+            PostgresInstallation.Major < 19,
+            (await GetCopyProblemAsync()).Contains("wal_level", StringComparison.Ordinal)
+        );
 
         async Task<string> GetCopyProblemAsync() =>
             Assert
@@ -145,6 +147,57 @@ public class LogicalSlotCopierTests
                 (await replica.Server.QueryLeaderSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Cancellation))
                     .Slots.Single()
                     .UnusableReason.Contains("pgoutput", StringComparison.Ordinal),
+            TestServer.Cancellation
+        );
+    }
+
+    [Fact]
+    public async Task WarnsAndKeepsCopy_WhenPluginIsNotListed()
+    {
+        var config = CreateDynamicConfig();
+        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: config);
+        Assert.SkipWhen(
+            await primary.QueryAsync("SELECT count(*) FROM pg_settings WHERE name = 'output_plugin_libraries'") == "0",
+            "This minor release does not restrict output plugins."
+        );
+        config["postgresql"]!["parameters"]!["output_plugin_libraries"] = "pgoutput";
+        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: config);
+        var slot = new PermanentSlot("reports", "postgres", "test_decoding");
+        await primary.QueryAsync(
+            "SELECT slot_name FROM pg_create_logical_replication_slot('reports', 'test_decoding')"
+        );
+
+        var found = await replica.Server.QueryLeaderSlotsAsync(primary.Upstream, "b", [slot], TestServer.Cancellation);
+
+        Assert.Equal("", Assert.Single(found.Slots).UnusableReason);
+        Assert.Contains("Add test_decoding to output_plugin_libraries", $"{replica.Log}", StringComparison.Ordinal);
+        await replica.StopAsync();
+        TestServer.AssertSucceeded(
+            await replica.Server.CopySlotsAsync(primary.Upstream, [slot], TestServer.Cancellation)
+        );
+        await replica.StartAsync(asPrimary: false, primary.Upstream);
+        await primary.QueryAsync("CREATE TABLE t (i int)");
+        var advance = new SlotChange.AdvanceLogical("reports", "postgres", (await primary.ProbeAsync()).Flushed);
+        await primary.QueryAsync("INSERT INTO t VALUES (1)");
+        await WaitForReplayAsync(primary, replica);
+        TestServer.AssertSucceeded(await replica.Server.ChangeSlotsAsync([advance], TestServer.Cancellation));
+        await replica.QueryAsync("SELECT pg_promote()");
+        await replica.QueryAsync("ALTER ROLE CURRENT_USER SET output_plugin_libraries = test_decoding");
+        Assert.Equal(
+            "1",
+            await replica.QueryAsync(
+                "SELECT count(*) FROM pg_logical_slot_get_changes('reports', NULL, NULL) WHERE data ~ 'INSERT'"
+            )
+        );
+    }
+
+    private static async Task WaitForReplayAsync(TestServer primary, TestServer replica)
+    {
+        var end = (await primary.ProbeAsync()).Flushed;
+        await Eventually.HoldsAsync(
+            "the replica has replayed all WAL",
+            TestServer.WaitTimeout,
+            async () => (await replica.ProbeAsync()).Replayed >= end,
             TestServer.Cancellation
         );
     }

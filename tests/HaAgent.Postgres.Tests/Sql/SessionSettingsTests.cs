@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Introspection;
 using HaAgent.Postgres.Libpq;
@@ -74,6 +75,21 @@ public class SessionSettingsTests
         Assert.DoesNotContain(a.Log.Lines.Concat(b.Log.Lines), line =>
             line.Contains(" failed", StringComparison.Ordinal)
             && !line.Contains("temp_file_limit", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task KeepsProbeOutOfPgStatStatements()
+    {
+        const string Config = """{"postgresql": {"parameters": {"shared_preload_libraries": "pg_stat_statements"}}}""";
+        await using var server = await TestServer.StartPrimaryAsync(dynamicConfig: JsonNode.Parse(Config)!.AsObject());
+        await server.QueryAsync("CREATE EXTENSION pg_stat_statements");
+
+        await server.ProbeAsync();
+
+        Assert.Equal(
+            "0",
+            await server.QueryAsync("SELECT count(*) FROM pg_stat_statements WHERE query ~ 'pg_is_in_recovery'")
         );
     }
 
