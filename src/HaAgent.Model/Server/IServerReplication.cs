@@ -61,10 +61,10 @@ public interface IServerReplication : IServerProbe
 /// <summary>Describes the configuration to apply.</summary>
 /// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>
 /// <param name="Force">Whether to rewrite the files and reload even if nothing changed, as after SIGHUP.</param>
-/// <param name="IsStarting">
-/// Whether the server is still starting up. If so, it is signaled to reload but is not queried.
+/// <param name="SkipsSql">
+/// Whether the server is starting up or refuses the login. If so, it is signaled to reload but is not queried.
 /// </param>
-public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false);
+public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool SkipsSql = false);
 
 /// <summary>The result of applying a configuration.</summary>
 /// <param name="Reloaded">Whether the server was signaled to reload.</param>

@@ -43,10 +43,25 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>The number of WAL files from the server's time as primary that the agent has yet to archive.</summary>
     public int UnarchivedWalFiles { get; init; }
 
+    /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
+    public FileDrift Drift { get; init; }
+
     public bool IsRunning => Process is ServerProcess.Running;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>
     public bool? InRecovery => Sql is SqlReading.Answered answered ? answered.InRecovery : null;
+}
+
+/// <summary>Which of the files that the agent wrote have been changed or removed by another program.</summary>
+public enum FileDrift
+{
+    None,
+
+    /// <summary>Only the password file.</summary>
+    PasswordFile,
+
+    /// <summary>A configuration file or <c>standby.signal</c>, and possibly the password file too.</summary>
+    ServerFiles,
 }
 
 /// <summary>The state of the data directory.</summary>

@@ -32,7 +32,7 @@ public static class ControlledParameterSchema
         Traits = ServerParameter,
     };
 
-    /// <summary>Logical slots require <c>logical</c>.</summary>
+    /// <summary>Logical slots require <c>logical</c> before PostgreSQL 19.</summary>
     public static readonly Setting WalLevel = Section.Add(
         "wal_level",
         Choice(("replica hot_standby", "replica"), ("logical", "logical"))

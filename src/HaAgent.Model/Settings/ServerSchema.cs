@@ -48,6 +48,14 @@ public static partial class ServerSchema
         .Optional("pg_ident", Lines)
         .WithSiblings(ByRole("pg_ident"));
 
+    /// <summary>
+    /// The whole <c>pg_hosts.conf</c>, in the form of <c>pg_hba</c>. With <c>ssl_sni</c>, it selects a certificate for
+    /// each TLS server name. It is ignored before PostgreSQL 19.
+    /// </summary>
+    public static readonly Setting<List<string>?> Hosts = Files
+        .Optional("pg_hosts", Lines)
+        .WithSiblings(ByRole("pg_hosts"));
+
     /// <summary>The file that <c>postgresql.conf</c> includes instead of <c>postgresql.base.conf</c>.</summary>
     public static readonly Setting<string?> CustomConf = Files.Optional("custom_conf", Line);
 

@@ -220,6 +220,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
             configuration.ConfigBaseName + ".base.conf",
             "pg_hba.conf",
             "pg_ident.conf",
+            "pg_hosts.conf",
         ];
 
     private string GetBackupPath(string name) => Path.Combine(options.DataDirectory, name + ".backup");

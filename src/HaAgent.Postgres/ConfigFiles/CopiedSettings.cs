@@ -32,6 +32,7 @@ internal static class CopiedSettings
         "config_file",
         "hba_file",
         "ident_file",
+        "hosts_file",
         "external_pid_file",
         "listen_addresses",
         "port",

@@ -37,7 +37,8 @@ internal sealed record FilePlan(
 internal sealed class ServerFiles(
     PostgresOptions options,
     ConfigFileBackups backups,
-    SyncStandbyNamesSetting syncStandbyNames
+    SyncStandbyNamesSetting syncStandbyNames,
+    WrittenFiles written
 )
 {
     private const string RecoverySignal = "recovery.signal";
@@ -65,8 +66,11 @@ internal sealed class ServerFiles(
         {
             File.Delete(standbySignalPath);
             UnixFileSystem.FsyncDirectory(options.DataDirectory);
+            return;
         }
-        else if (!File.Exists(standbySignalPath))
+
+        written.Contents[standbySignalPath] = null;
+        if (!File.Exists(standbySignalPath))
         {
             AtomicFile.WriteData(standbySignalPath, "", options.DataDirectory);
         }
@@ -112,6 +116,8 @@ internal sealed class ServerFiles(
 
     private bool WriteAll(FilePlan plan, Action<string> warn)
     {
+        var previousPasswords = written.Contents.GetValueOrDefault(options.PassFile);
+        written.Contents.Clear();
         var configuration = plan.Configuration;
         var parameters = new SortedDictionary<string, string>(plan.Parameters.Values, StringComparer.OrdinalIgnoreCase);
         var (hbaLines, identLines) = (
@@ -120,9 +126,14 @@ internal sealed class ServerFiles(
         );
         var managedHbaPath = ResolveManagedFile(parameters, "hba_file", "pg_hba", hbaLines, warn);
         var managedIdentPath = ResolveManagedFile(parameters, "ident_file", "pg_ident", identLines, warn);
+        var hostsLines = configuration.GetHostsLines(plan.IsPrimary, plan.IsStandbyLeader);
+        var managedHostsPath =
+            hostsLines is not null && plan.Version.Has(PostgresCapability.HostsFile)
+                ? ResolveManagedFile(parameters, "hosts_file", "pg_hosts", hostsLines, warn)
+                : null;
         syncStandbyNames.AddTo(parameters, GetConfPath(configuration));
         syncStandbyNames.AddSlotsTo(parameters, warn);
-        var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, warn);
+        var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, previousPasswords, warn);
         var include = PrepareBaseFile(configuration, warn);
         if (options.ConfigDirectory != options.DataDirectory || IncludeSetsDataDirectory(include))
         {
@@ -130,13 +141,14 @@ internal sealed class ServerFiles(
             parameters["data_directory"] = options.DataDirectory;
         }
 
-        var changed = WriteIfDifferent(
+        var changed = WriteGenerated(
             GetConfPath(configuration),
             PostgresConfFile.Render(include, parameters, recovery),
             modeTemplate: Path.GetFullPath(include, options.ConfigDirectory)
         );
         changed |= !plan.KeepsHba && WriteLines(managedHbaPath, hbaLines);
         changed |= WriteLines(managedIdentPath, identLines);
+        changed |= WriteLines(managedHostsPath, hostsLines);
         return changed | RemoveRecoverySettingsFromAutoConf();
     }
 
@@ -153,16 +165,23 @@ internal sealed class ServerFiles(
     private bool IncludeSetsDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
 
-    private SortedDictionary<string, string> BuildRecoverySettings(FilePlan plan, Action<string> warn)
+    private SortedDictionary<string, string> BuildRecoverySettings(
+        FilePlan plan,
+        string? previousPasswords,
+        Action<string> warn
+    )
     {
         string? connInfo = null;
         var credentials = plan.Configuration.ReplicationUser;
         if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } connectionOptions)
         {
-            PassFile.Write(options.PassFile, plan.Source.Hosts, credentials);
             connectionOptions["application_name"] = options.Name;
             if (credentials.Password is not null)
             {
+                WritePassFile(
+                    string.Concat(plan.Source.Hosts.Select(host => PassFile.Render(host, credentials))),
+                    previousPasswords
+                );
                 connectionOptions["passfile"] = options.PassFile;
             }
 
@@ -182,6 +201,21 @@ internal sealed class ServerFiles(
         }
 
         return settings;
+    }
+
+    /// <summary>New content replaces the whole file, so that no former password remains in it.</summary>
+    private void WritePassFile(string content, string? previousContent)
+    {
+        if (content == previousContent)
+        {
+            PassFile.Repair(options.PassFile, content);
+        }
+        else
+        {
+            PassFile.Write(options.PassFile, content);
+        }
+
+        written.Contents[options.PassFile] = content;
     }
 
     /// <summary>
@@ -218,10 +252,11 @@ internal sealed class ServerFiles(
             }
         }
 
+        written.Contents[path] = null;
         return name;
     }
 
-    /// <summary>Sets <c>hba_file</c> or <c>ident_file</c> in <paramref name="parameters"/>.</summary>
+    /// <summary>Sets a parameter such as <c>hba_file</c> in <paramref name="parameters"/>.</summary>
     /// <returns>
     /// The path of the file that the agent writes, or null if the parameter points to a file that the operator manages.
     /// </returns>
@@ -253,7 +288,14 @@ internal sealed class ServerFiles(
     }
 
     private bool WriteLines(string? path, List<string>? lines) =>
-        path is not null && lines is not null && WriteIfDifferent(path, PostgresConfFile.RenderLines(lines));
+        path is not null && lines is not null && WriteGenerated(path, PostgresConfFile.RenderLines(lines));
+
+    private bool WriteGenerated(string path, string content, string? modeTemplate = null)
+    {
+        var changed = WriteIfDifferent(path, content, modeTemplate);
+        written.Contents[path] = content;
+        return changed;
+    }
 
     /// <summary>
     /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of

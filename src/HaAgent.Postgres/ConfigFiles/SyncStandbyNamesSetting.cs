@@ -19,7 +19,8 @@ namespace HaAgent.Postgres.ConfigFiles;
 internal sealed class SyncStandbyNamesSetting(
     PostgresOptions options,
     Func<PostgresEffectiveConfiguration> configuration,
-    Func<PostgresVersion> version
+    Func<PostgresVersion> version,
+    WrittenFiles written
 )
 {
     public const string Parameter = "synchronous_standby_names";
@@ -65,17 +66,33 @@ internal sealed class SyncStandbyNamesSetting(
                 return false;
             }
 
-            if (ManagesSlots)
+            hasChanged = AtomicFile.WriteConfiguration(path, WithNames(content, names), options.DataDirectory);
+            if (written.Contents.GetValueOrDefault(path) is { } expected)
             {
-                content = PostgresConfFile.SetParameter(content, SlotsParameter, ToSlotNames(names));
+                written.Contents[path] = WithNames(expected, names);
             }
 
-            hasChanged = AtomicFile.WriteConfiguration(
-                path,
-                PostgresConfFile.SetParameter(content, Parameter, names),
-                options.DataDirectory
-            );
             return true;
+        }
+    }
+
+    /// <summary>
+    /// Remembers the value of a server that this agent found running, so that the value survives the loss of the file.
+    /// </summary>
+    /// <param name="valueInEffect">Used if the file is lost already; null if the server cannot be queried.</param>
+    /// <returns>False if the value is unknown, so that a new file could make the commits asynchronous.</returns>
+    public bool TryAdopt(string path, string? valueInEffect)
+    {
+        lock (WriteLock)
+        {
+            if (!configuration().IsSynchronous || _names is not null)
+            {
+                return true;
+            }
+
+            var hasFile = ReadGeneratedFile(path) is not null;
+            _names = hasFile ? ReadCurrentValue(path) : valueInEffect;
+            return hasFile || _names is not null;
         }
     }
 
@@ -151,6 +168,12 @@ internal sealed class SyncStandbyNamesSetting(
             );
             AtomicFile.WriteConfiguration(AutoConfPath, cleaned, options.DataDirectory);
         }
+    }
+
+    private string WithNames(string content, string names)
+    {
+        content = ManagesSlots ? PostgresConfFile.SetParameter(content, SlotsParameter, ToSlotNames(names)) : content;
+        return PostgresConfFile.SetParameter(content, Parameter, names);
     }
 
     private static string ToSlotNames(string names) =>

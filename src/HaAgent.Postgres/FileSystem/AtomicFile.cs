@@ -119,7 +119,7 @@ internal static class AtomicFile
     }
 
     private static bool HasContentAndMode(string path, string content, UnixFileMode mode) =>
-        File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode;
+        File.GetUnixFileMode(path) == mode && File.ReadAllText(path) == content;
 
     /// <summary>
     /// Returns the mode for a new configuration file. As on Debian, other users get no access to <c>pg_hba.conf</c> and

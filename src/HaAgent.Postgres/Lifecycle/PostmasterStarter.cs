@@ -212,6 +212,8 @@ internal sealed class PostmasterStarter(
             PgLog.ParameterRaised(context.Log, name, plan.Parameters.Values[name]);
         }
 
+        // Do not keep the passwords that pg_rewind has used since the last start.
+        context.WrittenFiles.Contents.Clear();
         context.Files.Write(plan, context.Warn);
         // The files now match the configuration. Count this as the first comparison, so that the next configuration
         // check does not log that there is nothing to reload.

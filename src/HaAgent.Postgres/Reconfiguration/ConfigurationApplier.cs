@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
@@ -56,7 +57,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         SqlSession? session = null;
         try
         {
-            var shouldConnect = context.Postmaster.Process is ServerProcess.Running && !plan.IsStarting;
+            var shouldConnect = context.Postmaster.Process is ServerProcess.Running && !plan.SkipsSql;
             (session, var reporter, var catalog, var connectionError) = shouldConnect
                 ? await TryConnectAsync(cancellationToken)
                 : (null, null, null, "");
@@ -184,6 +185,22 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
 
     private bool WriteFiles(FilePlan filePlan)
     {
+        var confPath = context.Files.GetConfPath(filePlan.Configuration);
+        var namesInEffect = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
+        if (!context.SyncStandbyNames.TryAdopt(confPath, namesInEffect) && filePlan.IsPrimary)
+        {
+            throw new IOException($"synchronous_standby_names can be read neither from the server nor from {confPath}");
+        }
+
+        // A promotion removes standby.signal, which is no fault.
+        foreach (var path in context.WrittenFiles.FindDrifted())
+        {
+            if (!filePlan.IsPrimary || Path.GetFileName(path) != DataDirectoryReader.StandbySignal)
+            {
+                PgLog.FileDrifted(context.Log, path);
+            }
+        }
+
         var changed = context.Files.Write(filePlan, context.Warn);
         if (!filePlan.IsPrimary)
         {

@@ -321,4 +321,11 @@ internal static partial class PgLog
         Message = "Dropping the unused logical slot {Slot} at {Lsn}: see docs/operate/replication-slots.md"
     )]
     public static partial void DroppingLogicalSlot(ILogger logger, string slot, Lsn lsn);
+
+    [LoggerMessage(
+        EventId = 4767,
+        Level = LogLevel.Warning,
+        Message = "{Path} was changed or removed outside the agent. Applying the configuration again"
+    )]
+    public static partial void FileDrifted(ILogger logger, string path);
 }

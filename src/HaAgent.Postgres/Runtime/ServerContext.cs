@@ -45,8 +45,14 @@ internal sealed class ServerContext : IDisposable
         ControlData = new PgControlData(Runner, () => Configuration, options.DataDirectory);
         PgCtl = new PgCtl(Postmaster, () => Configuration, clock, postmasterLog);
         Backups = new ConfigFileBackups(options);
-        SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration, () => Binary.LastVersion);
-        Files = new ServerFiles(options, Backups, SyncStandbyNames);
+        WrittenFiles = new WrittenFiles(options.PassFile);
+        SyncStandbyNames = new SyncStandbyNamesSetting(
+            options,
+            () => Configuration,
+            () => Binary.LastVersion,
+            WrittenFiles
+        );
+        Files = new ServerFiles(options, Backups, SyncStandbyNames, WrittenFiles);
         Layout = new ConfigLayoutValidator(options);
         Fallback = new StartFallback(options);
         LogConfigurationWarnings();
@@ -97,6 +103,8 @@ internal sealed class ServerContext : IDisposable
     public SyncStandbyNamesSetting SyncStandbyNames { get; }
 
     public ServerFiles Files { get; }
+
+    public WrittenFiles WrittenFiles { get; }
 
     public ConfigFileBackups Backups { get; }
 

@@ -35,6 +35,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private readonly Lock _gate = new();
     private volatile PostmasterPidFile? _pidFile;
     private Task _pollTask = Task.CompletedTask;
+    private Task _fileComparison = Task.CompletedTask;
     private bool _isRepollRequested;
     private Task<SqlReading> _currentProbe = Task.FromResult<SqlReading>(new SqlReading.Unknown("not probed yet"));
     private Task<SqlReading>? _nextProbe;
@@ -314,6 +315,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         if (_context.Postmaster.Process is ServerProcess.Running running)
         {
+            // The password file may be on another file system, whose hang must block neither the poll nor the disk
+            // thread.
+            _fileComparison = _fileComparison.IsCompleted ? Task.Run(CompareFiles) : _fileComparison;
             var (sql, version) = await QueryAsync(_heartbeatProbe, running, HeartbeatTimeout);
             _context.Readings.UpdateSql(sql, version);
             if (sql is SqlReading.Answered { InRecovery: false })
@@ -331,6 +335,17 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         await diskPoll;
         await PollStartupAsync();
+    }
+
+    private void CompareFiles()
+    {
+        var drift = _context.WrittenFiles.FindDrifted() switch
+        {
+            [] => FileDrift.None,
+            [var path] when path == _context.Options.PassFile => FileDrift.PasswordFile,
+            _ => FileDrift.ServerFiles,
+        };
+        _context.Readings.Update(before => before with { Drift = drift });
     }
 
     private async Task PollStartupAsync()

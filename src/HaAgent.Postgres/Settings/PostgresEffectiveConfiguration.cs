@@ -261,6 +261,10 @@ public sealed class PostgresEffectiveConfiguration
     public List<string>? GetIdentLines(bool isPrimary, bool isStandbyLeader = false) =>
         ReadLines(ServerSchema.Ident, GetRoleSuffix(isPrimary, isStandbyLeader));
 
+    /// <summary>Returns all lines of <c>pg_hosts.conf</c>, or null if the agent does not manage the file.</summary>
+    public List<string>? GetHostsLines(bool isPrimary, bool isStandbyLeader) =>
+        ReadLines(ServerSchema.Hosts, GetRoleSuffix(isPrimary, isStandbyLeader));
+
     /// <summary>
     /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
     /// Returns only the file name if the executable is not found on <c>$PATH</c>.

@@ -1,6 +1,7 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 
@@ -8,7 +9,7 @@ namespace HaAgent.Runtime.Housekeeping;
 
 /// <summary>
 /// Keeps PostgreSQL's configuration files, including the recovery settings, in line with the agent's settings and the
-/// current leader.
+/// current leader, and repairs them if another program has changed them.
 /// </summary>
 internal static class ConfigurationTask
 {
@@ -24,6 +25,11 @@ internal static class ConfigurationTask
             return null;
         }
 
+        return GetChange(view, server) ?? GetRepair(view, server);
+    }
+
+    private static HousekeepingTask.ApplyConfiguration? GetChange(NodeView view, ServerProcess.Running server)
+    {
         if (view.Sql() is not { } sql)
         {
             // A standby that was started without an upstream server may need WAL before it accepts connections. So
@@ -36,7 +42,7 @@ internal static class ConfigurationTask
                         AsPrimary: false,
                         upstream,
                         view.Settings.ConfigGeneration,
-                        WasStarting: true
+                        WasWithoutSql: true
                     )
                 )
                 : null;
@@ -70,18 +76,83 @@ internal static class ConfigurationTask
             );
     }
 
+    /// <summary>
+    /// Rewrites files that have drifted, and applies changes to a server that cannot be queried, because its files may
+    /// be what locks the agent out. It is due only once per <c>loop_wait</c>, which limits a conflict with a program
+    /// that keeps changing a file.
+    /// </summary>
+    private static HousekeepingTask.ApplyConfiguration? GetRepair(NodeView view, ServerProcess.Running server)
+    {
+        if (!view.IsTick || view.State.Operation is Bootstrap || FindRoleOnDisk(view) is not { } role)
+        {
+            return null;
+        }
+
+        var applied = view.State.Server.AppliedConfiguration;
+        var isPrimary = role == LocalRole.Primary;
+        if (!isPrimary && !MayRepairStandby(view))
+        {
+            return null;
+        }
+
+        // A standby gets no other upstream server before their timelines have been compared.
+        var keepsUpstream = applied is not null && view.State.Divergence.State == RewindState.CheckDue;
+        var upstream = keepsUpstream ? applied?.Follow : ChooseUpstream(view);
+        var wanted = new AppliedConfiguration(
+            server.Pid,
+            isPrimary,
+            isPrimary ? null : upstream,
+            view.Settings.ConfigGeneration
+        );
+        var isCurrent = applied is not null && wanted == applied with { WasWithoutSql = false };
+        var isDue = HasDriftToRepair(view) || (view.Postgres.Sql is SqlReading.Unknown && !isCurrent);
+        return isDue ? Apply(view, wanted with { WasWithoutSql = view.Sql() is null }) : null;
+    }
+
+    /// <summary>In a pause, the operator may edit the server's files, or remove <c>standby.signal</c>.</summary>
+    private static bool HasDriftToRepair(NodeView view) =>
+        view.IsPaused() ? view.Postgres.Drift == FileDrift.PasswordFile : view.Postgres.Drift != FileDrift.None;
+
+    /// <summary>Returns the role that the control file shows; null if it shows none, or the probe disagrees.</summary>
+    private static LocalRole? FindRoleOnDisk(NodeView view) =>
+        (view.Directory(), view.Postgres.InRecovery) switch
+        {
+            ({ State: ControlState.InProduction, HasStandbySignal: false }, not true) => LocalRole.Primary,
+            ({ State: ControlState.InArchiveRecovery }, not false) => LocalRole.Replica,
+            _ => null,
+        };
+
+    private static bool MayRepairStandby(NodeView view)
+    {
+        if (view.State.Server.MayBePromoting || PromotionDeadline.SkipsRecoveryCommands(view))
+        {
+            return false;
+        }
+
+        if (view.State.Server.AppliedConfiguration is not null)
+        {
+            return true;
+        }
+
+        // The current upstream server is unknown, and is lost if there is no leader. Accept that only if the election
+        // is overdue, because it may be waiting for this standby.
+        var hasLeader = view.Cluster?.Leader is not null;
+        return hasLeader ? !RepairRules.MustCompareFirst(view) : view.IsLeaderlessForTtl() && !view.IsPaused();
+    }
+
     private static HousekeepingTask.ApplyConfiguration? ApplyIfChanged(NodeView view, AppliedConfiguration wanted) =>
-        wanted == view.State.Server.AppliedConfiguration
-            ? null
-            : new HousekeepingTask.ApplyConfiguration(
-                new ApplyPlan(
-                    wanted.AsPrimary,
-                    wanted.Follow,
-                    Force: view.State.Server.AppliedReloadCount != view.Settings.ReloadCount,
-                    wanted.WasStarting
-                ),
-                wanted
-            );
+        wanted == view.State.Server.AppliedConfiguration ? null : Apply(view, wanted);
+
+    private static HousekeepingTask.ApplyConfiguration Apply(NodeView view, AppliedConfiguration wanted) =>
+        new(
+            new ApplyPlan(
+                wanted.AsPrimary,
+                wanted.Follow,
+                Force: view.State.Server.AppliedReloadCount != view.Settings.ReloadCount,
+                wanted.WasWithoutSql
+            ),
+            wanted
+        );
 
     /// <summary>
     /// Chooses the server to stream from. A switchover candidate keeps its current upstream, because reconnecting would

@@ -163,6 +163,6 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
 
     private static bool IsConfigured(NodeStatus status) =>
         status is { State: PostgresState.Running, HasOperation: false, Postgres.Process: ServerProcess.Running server }
-        && status.View?.State.Server.AppliedConfiguration is { WasStarting: false } applied
+        && status.View?.State.Server.AppliedConfiguration is { WasWithoutSql: false } applied
         && (applied.Pid, applied.SettingsVersion) == (server.Pid, status.Settings.ConfigGeneration);
 }

@@ -112,6 +112,24 @@ public class RunningServerConfigurationTests
         Assert.True(HousekeepingRunner.GetTaskTimeout(view.Settings) * 2 + view.Settings.LoopWait <= view.Settings.Ttl);
     }
 
+    [Theory]
+    [InlineData(FileDrift.None, false, ControlState.InArchiveRecovery, false)]
+    [InlineData(FileDrift.ServerFiles, false, ControlState.InArchiveRecovery, true)]
+    [InlineData(FileDrift.ServerFiles, true, ControlState.InArchiveRecovery, false)]
+    [InlineData(FileDrift.PasswordFile, true, ControlState.InArchiveRecovery, true)]
+    [InlineData(FileDrift.ServerFiles, false, ControlState.InProduction, false)] // promoted since the last probe
+    public void RepairsStandbyAtTick(FileDrift drift, bool isPaused, ControlState state, bool isDue)
+    {
+        var applied = GetDueTask(Given.Replica())!.Applied;
+        var replica = Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = applied }));
+        NodeView view = isPaused ? replica.Paused() : replica.WithDcsUnavailable();
+        var directory = view.Directory()! with { State = state, HasStandbySignal = false };
+        view = view with { Postgres = view.Postgres with { Drift = drift, Directory = directory } };
+
+        Assert.Null(GetDueTask(view));
+        Assert.Equal(isDue ? applied : null, GetDueTask(view with { IsTick = true })?.Applied);
+    }
+
     private static HaSettings WithReloadRequested(HaSettings settings) =>
         settings with
         {

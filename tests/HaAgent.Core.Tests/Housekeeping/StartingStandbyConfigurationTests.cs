@@ -18,7 +18,7 @@ public class StartingStandbyConfigurationTests
     public void SetsUpstream()
     {
         var task = GetDueTask(Starting());
-        Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, IsStarting: true), task?.Plan);
+        Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, SkipsSql: true), task?.Plan);
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public class StartingStandbyConfigurationTests
 
         var task = GetDueTask(Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = applied })));
 
-        Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, IsStarting: false), task?.Plan);
+        Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, SkipsSql: false), task?.Plan);
         Assert.Null(GetDueTask(Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = task!.Applied }))));
     }
 

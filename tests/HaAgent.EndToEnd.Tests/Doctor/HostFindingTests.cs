@@ -82,14 +82,14 @@ public class HostFindingTests : DoctorTestBase
         await AssertCauseAsync("replication_login", "the password is rejected");
         await leader.QueryAsync($"ALTER ROLE replicator PASSWORD '{leader.Configuration.ReplicationPassword}'");
 
-        await File.WriteAllLinesAsync(
-            Path.Combine(replica.DataDirectory, "pg_hba.conf"),
-            ["local all all trust", "host all all 127.0.0.1/32 trust", "host all all all trust"],
-            TestContext.Current.CancellationToken
+        const string Rules = "local all all trust\nhost all all 127.0.0.1/32 trust\nhost all all all trust";
+        replica.WriteConfiguration(replica.Configuration.WithSetting("postgresql.pg_hba", Rules));
+        await replica.Rest.PostAsync("/reload", []);
+        await Eventually.HoldsAsync("the rules are written", LongTimeout, async () =>
+            await replica.QueryAsync("SELECT bool_and(auth_method = 'trust')::text FROM pg_hba_file_rules") == "true"
         );
-        await replica.QueryAsync("SELECT pg_reload_conf()::text");
         var report = await AssertCauseAsync("failover_login", "pg_hba.conf does not allow it");
-        Assert.Matches(@"hba_trust .*: trust in line 3 \(all\)", $"{report}");
+        Assert.Matches(@"hba_trust .*: trust in line 6 \(all\)", $"{report}");
     }
 
     private async Task FillDiskAsync(TestNode node)

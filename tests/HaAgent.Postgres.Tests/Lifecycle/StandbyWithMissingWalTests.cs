@@ -78,7 +78,7 @@ public class StandbyWithMissingWalTests
             TestServer.Cancellation
         );
         var applied = await b.Server.ApplyAsync(
-            new(IsPrimary: false, a.Upstream, Force: false, IsStarting: true),
+            new(IsPrimary: false, a.Upstream, Force: false, SkipsSql: true),
             TestServer.Cancellation
         );
         Assert.True(applied.Succeeded, applied.Detail);
@@ -164,7 +164,7 @@ public class StandbyWithMissingWalTests
     private static async Task AssertStreamsAfterReloadAsync(TestServer b, TestServer a)
     {
         var pid = b.Pid;
-        var plan = new ApplyPlan(IsPrimary: false, a.Upstream, Force: false, IsStarting: true);
+        var plan = new ApplyPlan(IsPrimary: false, a.Upstream, Force: false, SkipsSql: true);
 
         var applied = await b.Server.ApplyAsync(plan, TestServer.Cancellation);
 
@@ -178,7 +178,7 @@ public class StandbyWithMissingWalTests
             TestServer.Cancellation
         );
         Assert.Equal(pid, b.Pid);
-        var again = await b.Server.ApplyAsync(plan with { IsStarting = false }, TestServer.Cancellation);
+        var again = await b.Server.ApplyAsync(plan with { SkipsSql = false }, TestServer.Cancellation);
         Assert.True(again.Succeeded, again.Detail);
     }
 

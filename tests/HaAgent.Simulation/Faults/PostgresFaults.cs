@@ -20,6 +20,7 @@ internal static class PostgresFaults
         new("slow promotion", 7, SlowPromotion),
         new("base backup fails", 4, FailBackup),
         new("directory unmounted", 5, Unmount),
+        new("files disappear", 4, RemoveFiles) { MinHits = 40 },
     ];
 
     private static ActiveFault? Kill(FaultContext context)
@@ -147,6 +148,23 @@ internal static class PostgresFaults
         node.LoseDirectory();
         context.RecordHit("base backup fails");
         return new($"{node}, whose data directory is lost", TimeSpan.Zero);
+    }
+
+    /// <summary>Removes files of a standby, and makes it reconnect. Only the agent can end this fault.</summary>
+    private static ActiveFault? RemoveFiles(FaultContext context)
+    {
+        var node = context.Random.Pick(context.Cluster.Nodes);
+        if (node.Server.Instance is not { Receiver.IsStreaming: true })
+        {
+            return null;
+        }
+
+        var losesSignal = context.Random.NextBool(0.3);
+        node.Server.Faults.IsPassFileLost = true;
+        node.Server.Directory.HasStandbySignal &= !losesSignal;
+        node.Server.Reload(upstreamChanged: true);
+        context.RecordHit("files disappear");
+        return new($"{node}, pgpass{(losesSignal ? " and standby.signal" : "")}", TimeSpan.Zero);
     }
 
     private static ActiveFault? Unmount(FaultContext context)

@@ -33,6 +33,9 @@ internal sealed class SimServerFaults(SimRandom random)
     /// <summary>While true, every new postmaster exits at once. A running server is not affected.</summary>
     public bool CannotStart { get; set; }
 
+    /// <summary>True until the agent writes the password file again. The walreceiver cannot log in meanwhile.</summary>
+    public bool IsPassFileLost { get; set; }
+
     public bool FailNextBackup { get; set; }
     public bool FailNextRewind { get; set; }
 

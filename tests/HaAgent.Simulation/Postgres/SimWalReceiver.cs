@@ -303,6 +303,12 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
             return;
         }
 
+        if (Server.Faults.IsPassFileLost)
+        {
+            RetryLater("no password supplied");
+            return;
+        }
+
         var branch = Directory.Branch!;
         if (upstreamInstance.Senders.HasDuplicateTimeline(Server, branch, Directory.Written))
         {

@@ -507,7 +507,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         var isReloadPending = changed || plan.Force;
         try
         {
-            var problem = plan.IsStarting
+            var problem = plan.SkipsSql
                 ? null
                 : await _sql.RunLocalAsync(ApplyTimeout, (_, done) => done(), cancellationToken).ConfigureAwait(false);
             if (problem is not null)

@@ -190,8 +190,16 @@ internal sealed class SimServerMonitor
         var directory = ReadDirectory();
         _instanceInPidFile = _context.Server.Instance is { Postmaster.IsDead: false } instance ? instance : null;
         _context.AdoptRunningServer();
-        _cache.Publish(_cache.Latest with { Directory = directory });
+        _cache.Publish(_cache.Latest with { Directory = directory, Drift = FindDrift(directory) });
     }
+
+    private FileDrift FindDrift(DataDirectory directory) =>
+        directory switch
+        {
+            DataDirectory.Initialized { State: ControlState.InArchiveRecovery, HasStandbySignal: false } =>
+                FileDrift.ServerFiles,
+            _ => _context.Server.Faults.IsPassFileLost ? FileDrift.PasswordFile : FileDrift.None,
+        };
 
     private DataDirectory ReadDirectory()
     {

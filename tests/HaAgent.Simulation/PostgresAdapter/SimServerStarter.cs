@@ -73,6 +73,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
         server.Directory.UpstreamUrl = url;
         server.Directory.SlotName = slot;
         server.Directory.SkipsRecoveryCommands = false;
+        server.Faults.IsPassFileLost = false;
         return changed;
     }
 

@@ -350,7 +350,7 @@ public sealed record ServerState
                     ? applied.At
                     : UpstreamChangedAt,
             AppliedReloadCount = result.Reloaded ? applied.ReloadCount : AppliedReloadCount,
-            PendingRestart = result.Succeeded ? result.PendingRestart : PendingRestart,
+            PendingRestart = result.Succeeded && !configuration.WasWithoutSql ? result.PendingRestart : PendingRestart,
         };
     }
 }

@@ -94,6 +94,13 @@ public static partial class SecretMask
             return MaskCommand(text);
         }
 
+        // The fifth field of a line of pg_hosts.conf is a passphrase command.
+        var isHostsLine = path[^1].StartsWith(ServerSchema.Hosts.Key, StringComparison.Ordinal);
+        if (isHostsLine && text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length > 4)
+        {
+            return Text;
+        }
+
         var isUnknownArgument = IsMethodOption(path) && !HarmlessArgument().IsMatch(text);
         return isUnknownArgument || IsSecret(path, text) ? Text : CredentialMask.MaskCredentials(text);
     }
