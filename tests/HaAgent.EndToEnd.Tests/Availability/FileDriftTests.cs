@@ -42,6 +42,8 @@ public class FileDriftTests : WriteGapTestBase
         ];
         foreach (var damage in faults)
         {
+            // A configuration change that is still in progress would rewrite the file too.
+            await Cluster.WaitForCyclesAsync(2, LongTimeout);
             damage();
             await leader.QueryAsync("SELECT pg_terminate_backend(pid)::text FROM pg_stat_replication");
             await WaitUntilWritesResumeAsync();

@@ -20,13 +20,14 @@ public class EtcdReplacementTests : WriteGapTestBase
                 DcsMembers = 3,
             }
         );
+        await Cluster.Etcd.MoveLeaderAsync(Cluster.Etcd.Members[0]);
         var leader = Cluster.Nodes[0];
         leader.WriteConfiguration(leader.Configuration.WithSetting("etcd3.use_proxies", reloadsHosts));
         await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
         await using var writer = await StartWriterAsync();
         var (tenure, pid) = (await Cluster.ReadTenureStartAsync(), leader.FindPostmasterPid());
 
-        // The agent uses the first member, so none of its requests fails before the last step.
+        // The agent uses the first member, which is the Raft leader, so no request fails before the last step.
         var original = Cluster.Etcd.Members.ToList();
         await Cluster.Etcd.ReplaceAsync(original[2], Cluster.RootDirectory);
         await Cluster.Etcd.ReplaceAsync(original[1], Cluster.RootDirectory);

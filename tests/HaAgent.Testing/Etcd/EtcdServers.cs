@@ -43,12 +43,15 @@ public sealed class EtcdServers : DcsServers
         }
     }
 
+    /// <summary>Makes a member the Raft leader.</summary>
+    public async Task MoveLeaderAsync(EtcdServer member) =>
+        await EtcdCtl.RunAsync(Hosts, "move-leader", await GetMemberIdAsync(member));
+
     /// <summary>Removes a member on the loopback address, and adds one with other ports.</summary>
     /// <param name="directory">The directory for the new member's data and log.</param>
     public async Task ReplaceAsync(EtcdServer old, string directory)
     {
-        var list = await EtcdCtl.RunAsync(old.Endpoint, "member", "list");
-        var id = list.Split('\n').Select(line => line.Split(", ")).Single(fields => fields.Contains(old.Name))[0];
+        var id = await GetMemberIdAsync(old);
         await old.StopAsync();
         await old.DisposeAsync();
         _members.Remove(old);
@@ -170,6 +173,12 @@ public sealed class EtcdServers : DcsServers
 
         _gateway.Dispose();
         _ownedDirectory?.Dispose();
+    }
+
+    private static async Task<string> GetMemberIdAsync(EtcdServer member)
+    {
+        var list = await EtcdCtl.RunAsync(member.Endpoint, "member", "list");
+        return list.Split('\n').Select(line => line.Split(", ")).Single(fields => fields.Contains(member.Name))[0];
     }
 
     private EtcdServer GetResponsiveMember() =>

@@ -70,7 +70,7 @@ public sealed class SettingsReloadTests : IDisposable
         await ReloadAsync(settings);
 
         Assert.Equal(
-            ["scope", "name", "etcd3.host", "postgresql.data_dir"],
+            ["scope", "name", "postgresql.data_dir"],
             log.GetLines(LogLevel.Warning).Select(line => line.Split(" has changed, ")[0])
         );
         Assert.Contains("The local configuration has been reloaded", log.GetLines(LogLevel.Information));
