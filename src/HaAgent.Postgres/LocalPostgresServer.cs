@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -442,6 +443,16 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) =>
         Task.Run(() => _walChunks.AppendAsync(chunk, cancellationToken), cancellationToken);
+
+    public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(_context, "restoring the timeline history", logOnlyFailure: true, async () =>
+        {
+            await Task.Run(
+                () => new ArchivedTimelines(_context).RestoreAsync(own, cancellationToken),
+                cancellationToken
+            );
+            return null;
+        });
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         Task.Run(() => TimelineHistory.ReadFile(_context.DataDirectory, timeline), cancellationToken);

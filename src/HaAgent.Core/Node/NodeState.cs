@@ -118,4 +118,7 @@ public sealed partial record NodeState
 
     /// <summary>Whether another running agent uses this node's name.</summary>
     public bool IsNameTaken { get; internal init; }
+
+    /// <summary>Returns what this node knows about the timelines that its cluster has created.</summary>
+    public OwnTimelines GetOwnTimelines() => new(Dcs.Last, Data.Record.ClusterTimeline);
 }

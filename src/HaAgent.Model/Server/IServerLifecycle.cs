@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Server;
@@ -34,7 +35,7 @@ public interface IServerLifecycle : IServerProbe
     /// </summary>
     /// <param name="next">
     /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
-    /// other servers have used them.
+    /// other servers have used them. If the archive has a timeline with this ID, the next free one is used.
     /// </param>
     Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken);
 
@@ -150,6 +151,9 @@ public sealed record StartPlan(
     /// commands return when the configuration is next applied.
     /// </summary>
     public bool SkipsRecoveryCommands { get; init; }
+
+    /// <summary>The timelines that a standby may follow through the archive.</summary>
+    public OwnTimelines Timelines { get; init; }
 }
 
 /// <summary>Data from <c>pg_control</c> and the last WAL records.</summary>

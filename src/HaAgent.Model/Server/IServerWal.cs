@@ -22,6 +22,12 @@ public interface IServerWal : IServerProbe
     /// <summary>Reads the history file of a timeline.</summary>
     /// <returns>The file's lines and modification time; null if the file does not exist.</returns>
     Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Restores the history files of the cluster's own timelines that <c>pg_wal</c> lacks from the archive, so that the
+    /// standby can follow those timelines without streaming. A file that cannot be restored is skipped.
+    /// </summary>
+    Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken);
 }
 
 public sealed record HistoryFile(ImmutableArray<HistoryLine> Lines, DateTimeOffset ModifiedAt);

@@ -124,6 +124,13 @@ internal sealed class ServerFiles(
         syncStandbyNames.AddSlotsTo(parameters, warn);
         var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, warn);
         var include = PrepareBaseFile(configuration, warn);
+
+        // A standby cluster follows the timelines of its source, of which its DCS has no record.
+        if (recovery is not null && !configuration.IsStandbyCluster)
+        {
+            AddHistoryFilter(recovery, include);
+        }
+
         if (options.ConfigDirectory != options.DataDirectory || IncludeSetsDataDirectory(include))
         {
             // Tools such as pg_rewind and Debian's pg_lsclusters read the data directory from this file.
@@ -150,8 +157,21 @@ internal sealed class ServerFiles(
     /// from a manual copy of the data directory would use the original directory.
     /// </para>
     /// </remarks>
-    private bool IncludeSetsDataDirectory(string include) =>
-        ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
+    private bool IncludeSetsDataDirectory(string include) => ReadIncluded(include, "data_directory") is not null;
+
+    private void AddHistoryFilter(SortedDictionary<string, string> recovery, string include)
+    {
+        if (
+            (recovery.GetValueOrDefault("restore_command") ?? ReadIncluded(include, "restore_command"))
+            is [_, ..] command
+        )
+        {
+            recovery["restore_command"] = HistoryFilter.Add(command);
+        }
+    }
+
+    private string? ReadIncluded(string include, string parameter) =>
+        ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective(parameter)?.Value;
 
     private SortedDictionary<string, string> BuildRecoverySettings(FilePlan plan, Action<string> warn)
     {

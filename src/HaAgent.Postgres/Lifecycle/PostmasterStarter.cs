@@ -1,5 +1,7 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
@@ -93,12 +95,26 @@ internal sealed class PostmasterStarter(
         }
 
         PrepareSyncStandbyNames(plan);
-        var firstResult = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
+        var firstResult = await LaunchAsync(
+            filePlan,
+            plan.Timelines,
+            spawnDeadline,
+            readyDeadline,
+            killCount,
+            cancellationToken
+        );
         var result = firstResult;
         while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
         {
             filePlan = retryPlan;
-            result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
+            result = await LaunchAsync(
+                filePlan,
+                plan.Timelines,
+                spawnDeadline,
+                readyDeadline,
+                killCount,
+                cancellationToken
+            );
         }
 
         if (result.Outcome == StartOutcome.Running)
@@ -201,6 +217,7 @@ internal sealed class PostmasterStarter(
 
     private async Task<StartResult> LaunchAsync(
         FilePlan plan,
+        OwnTimelines timelines,
         Instant spawnDeadline,
         Instant readyDeadline,
         int killCount,
@@ -223,6 +240,13 @@ internal sealed class PostmasterStarter(
             context.Warn
         );
         context.Files.WriteSignalFiles(plan.IsPrimary);
+        if (!plan.IsPrimary)
+        {
+            var archive = new ArchivedTimelines(context);
+            archive.RemoveForeign(timelines);
+            await archive.RestoreAsync(timelines, cancellationToken);
+        }
+
         TimelinePlaceholders.RemoveUnused(context.DataDirectory);
         SocketLocks.PrepareForStart(
             plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),

@@ -1,6 +1,7 @@
 using HaAgent.Guard.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
@@ -16,6 +17,7 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
     private const string TooLate = "the deadline for the promotion had passed";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxArchiveSearchTime = TimeSpan.FromSeconds(5);
 
     private bool _mayBeRequested;
 
@@ -53,6 +55,9 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
             return $"the server is not a standby: its cluster state is \"{control.State.Describe()}\"";
         }
 
+        // An archive that hangs must leave enough time for the promotion.
+        var searchTime = TimeSpan.FromTicks(Math.Min(MaxArchiveSearchTime.Ticks, (deadline - context.Now).Ticks / 2));
+        next = await new ArchivedTimelines(context).FindUnusedAsync(next, context.Now + searchTime, cancellationToken);
         SkipUsedTimelines(control.Checkpoint.Timeline, next);
         var canUsePgCtl = context.PgCtl.CheckUsable("promote", server);
         cancellationToken.ThrowIfCancellationRequested();

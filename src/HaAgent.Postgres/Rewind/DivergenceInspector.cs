@@ -63,8 +63,11 @@ internal sealed class DivergenceInspector(ServerContext context)
 
             // The control file of a backup shows the state of the server that was copied, not a crash. The backup
             // will start as a standby, and has to replay at least up to this checkpoint.
-            _ when File.Exists(Path.Combine(context.DataDirectory, DataDirectoryReader.BackupLabel)) =>
-                new DivergenceFacts { Local = control.Checkpoint, LocalInRecovery = true },
+            _ when context.HasBackupLabel() => new DivergenceFacts
+            {
+                Local = control.Checkpoint,
+                LocalInRecovery = true,
+            },
             ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown =>
                 new DivergenceFacts { Local = control.Checkpoint, LocalEndOfCheckpoint = control.EndOfCheckpoint },
             _ => new DivergenceFacts

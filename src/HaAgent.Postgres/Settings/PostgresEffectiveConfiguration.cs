@@ -60,6 +60,7 @@ public sealed class PostgresEffectiveConfiguration
     )
     {
         HasLogicalSlots = hasLogicalSlots;
+        IsStandbyCluster = standbyCluster is not null;
         (IsSynchronous, ManagesStandbySlots) = (sync.IsOn, sync.ManagesStandbySlots && standbyCluster is null);
         var warnings = new List<string>();
         Local = local;
@@ -146,6 +147,9 @@ public sealed class PostgresEffectiveConfiguration
     /// Whether <c>synchronous_mode</c> is on, in which case the agent controls <c>synchronous_standby_names</c>.
     /// </summary>
     internal bool IsSynchronous { get; }
+
+    /// <summary>Whether <c>standby_cluster</c> is set.</summary>
+    internal bool IsStandbyCluster { get; }
 
     /// <inheritdoc cref="SyncSettings.ManagesStandbySlots"/>
     internal bool ManagesStandbySlots { get; }

@@ -44,7 +44,7 @@ internal static class TimelinePlaceholders
                     path,
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{CommentPrefix}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
+                        $"{CommentPrefix}another server has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
                     ),
                     dataDirectory
                 );

@@ -2,12 +2,18 @@ using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
 
 namespace HaAgent.Runtime.Effects;
 
 /// <summary>Implements the jobs that create, start, repair or discard a data directory.</summary>
 /// <remarks>Every step is safe to repeat.</remarks>
-internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle server, PhaseReporter setPhase)
+internal sealed class DataDirectorySteps(
+    IServerData data,
+    IServerLifecycle server,
+    NodeContext node,
+    PhaseReporter setPhase
+)
 {
     public const string PermissionDeniedMessage = "not permitted: no other running primary of this cluster is known";
 
@@ -81,6 +87,7 @@ internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle serv
         CancellationToken cancellationToken
     )
     {
+        plan = plan with { Timelines = node.State.GetOwnTimelines() };
         var started = await server.StartAsync(plan, deadline, timeout, cancellationToken);
         return new JobResult.Started(started.Outcome, started.Detail);
     }

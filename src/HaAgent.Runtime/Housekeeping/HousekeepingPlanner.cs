@@ -28,6 +28,7 @@ internal static class HousekeepingPlanner
         ("the check of the last voluntary failover", (view, _) => GetVoluntaryFailoverDeletionIfDue(view)),
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
         ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
+        ("the check for a newer timeline", (view, _) => GetHistoryRestoreIfDue(view)),
         ("the check of the replication slots", (view, _) => GetSlotChangesIfDue(view)),
         ("the check for a checkpoint", (view, _) => GetCheckpointIfDue(view)),
         ("the check for paused replay", (view, _) => GetResumeReplayIfDue(view)),
@@ -113,6 +114,14 @@ internal static class HousekeepingPlanner
         view.State.Housekeeping.WasLeaderDown && view.IsLeaderRunningPrimary() && !view.IsPaused()
             ? new HousekeepingTask.WakeRecovery()
             : null;
+
+    /// <summary>A replica that streams receives the history files from its upstream server.</summary>
+    private static HousekeepingTask.RestoreHistory? GetHistoryRestoreIfDue(NodeView view)
+    {
+        var own = view.State.GetOwnTimelines();
+        var readsArchive = view.Sql() is { InRecovery: true, IsStreaming: false, RestoreCommand: not null };
+        return readsArchive && view.Job is null && view.Timeline() < own.Newest ? new(own) : null;
+    }
 
     private static HousekeepingTask.ResumeReplay? GetResumeReplayIfDue(NodeView view) =>
         (view.Sql() is { InRecovery: true, ReplayPaused: true } || DoesQueryBlockCommits(view))

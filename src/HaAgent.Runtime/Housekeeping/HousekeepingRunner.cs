@@ -180,6 +180,9 @@ internal sealed class HousekeepingRunner(
                 loop.Node.Apply(new RecoveryWoken());
                 await postgres.WakeRecoveryAsync(cancellationToken);
                 break;
+            case HousekeepingTask.RestoreHistory restore:
+                StartPoll(task, RetryDelay, () => postgres.RestoreHistoryAsync(restore.Timelines, default));
+                break;
             case HousekeepingTask.WarmUp warmUp:
                 peers.WarmUp(warmUp.Peers);
                 loop.Node.Apply(new ConnectionsOpened(warmUp.RequestVersion));
@@ -313,6 +316,19 @@ internal sealed class HousekeepingRunner(
             : await postgres.TerminateReplayBlockersAsync(cancellationToken);
         HandleResult(task, result);
         postgres.RequestProbe();
+    }
+
+    /// <summary>Runs a task that waits for another host outside the round, and at most once per interval.</summary>
+    private void StartPoll(HousekeepingTask task, TimeSpan interval, Func<Task> poll)
+    {
+        _notBefore[task.Name] = Instant.Never;
+        loop.Background.Track(PollAsync());
+
+        async Task PollAsync()
+        {
+            await loop.Faults.RunAsync(task.Name, poll);
+            _notBefore[task.Name] = Instant.Now(loop.Clock) + interval;
+        }
     }
 
     private async Task CheckpointAsync(HousekeepingTask task)

@@ -47,6 +47,8 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record Checkpoint() : HousekeepingTask("checkpoint after promotion");
 
+    public sealed record RestoreHistory(OwnTimelines Timelines) : HousekeepingTask("timeline history from the archive");
+
     public sealed record WakeRecovery() : HousekeepingTask("reconnecting to the leader");
 
     /// <summary>Resumes paused replay, or else terminates the sessions that block replay.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -157,6 +158,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
         throw Unexpected();
 
     public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();

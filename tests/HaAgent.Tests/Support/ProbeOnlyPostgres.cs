@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -79,6 +80,8 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IServerWal
         AppendedChunk = chunk;
         return Task.FromResult(StepResult.Ok(TimeSpan.Zero));
     }
+
+    public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();

@@ -1,0 +1,137 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Wal;
+
+namespace HaAgent.Postgres.Archiving;
+
+/// <summary>
+/// Reads timeline history files from the archive in place of PostgreSQL, which would follow any timeline that it finds
+/// there. Does nothing unless the server's <c>restore_command</c> has the <see cref="HistoryFilter"/>.
+/// </summary>
+/// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
+internal sealed class ArchivedTimelines(ServerContext context)
+{
+    private static readonly TimeSpan RestoreTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly string? _command = HistoryFilter.FindFilteredCommand(context.ReadConfFiles());
+
+    private string WalDirectory => Path.Combine(context.DataDirectory, "pg_wal");
+
+    /// <summary>Returns the first ID from <paramref name="timeline"/> on for which the archive has no file.</summary>
+    /// <param name="deadline">When to stop searching. As in PostgreSQL, a failure counts as a missing file.</param>
+    public async Task<Timeline> FindUnusedAsync(
+        Timeline timeline,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        while (await FetchAsync(timeline, deadline, cancellationToken) is not null)
+        {
+            timeline = new Timeline(timeline.Value + 1);
+        }
+
+        return timeline;
+    }
+
+    /// <inheritdoc cref="IServerWal.RestoreHistoryAsync"/>
+    public async Task RestoreAsync(OwnTimelines own, CancellationToken cancellationToken)
+    {
+        if (_command is null)
+        {
+            return;
+        }
+
+        var (server, deadline) = (context.Postmaster.Process, context.Now + RestoreTimeout);
+        var local = PgControlFile.Read(context.DataDirectory).Checkpoint.Timeline;
+
+        // A backup from which a new cluster starts is recovered to the end of its archive.
+        var followsAll = own.IsNewCluster && context.HasBackupLabel();
+        var lastId = Timeline.Max(local, own.Newest).Value + (followsAll ? 1u : 0);
+        for (var id = Math.Max(local.Value, 2); id <= lastId && context.Now < deadline; id++)
+        {
+            var timeline = new Timeline(id);
+            var isPresent = TimelineHistory.ReadFile(context.DataDirectory, timeline) is { Lines.IsEmpty: false };
+            var content = isPresent
+                ? await File.ReadAllTextAsync(GetPath(timeline), cancellationToken)
+                : await FetchAsync(timeline, deadline, cancellationToken);
+
+            // If the server has stopped in the meantime, a rewind may be changing the directory.
+            if (content is null || context.Postmaster.Process != server)
+            {
+                continue;
+            }
+
+            var isOwn =
+                TimelineHistory.Parse(content) is [.., var origin]
+                && (followsAll || timeline == local || own.Contains(timeline, origin));
+            if (isOwn && !isPresent)
+            {
+                AtomicFile.WriteData(GetPath(timeline), content, context.DataDirectory);
+                TimelinePlaceholders.SkipTo(context.DataDirectory, local, timeline);
+            }
+
+            // A promotion skips the IDs in the archive, so the cluster's timeline may be the next one.
+            if (id == lastId && (followsAll || !isOwn))
+            {
+                lastId++;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Removes the foreign history files that the stopped server has fetched without the filter, for example under
+    /// Patroni. A file stays if the cluster has recorded or reserved its ID, or if the server has WAL of that timeline.
+    /// </summary>
+    public void RemoveForeign(OwnTimelines own)
+    {
+        if (_command is null || own is not { Cluster: { } cluster, IsNewCluster: false })
+        {
+            return;
+        }
+
+        var local = PgControlFile.Read(context.DataDirectory).Checkpoint.Timeline;
+        var highestOwn = Timeline.Max(local, own.Newest, cluster.HighestTimeline);
+        foreach (var path in Directory.GetFiles(WalDirectory, "0*.history").OrderDescending(StringComparer.Ordinal))
+        {
+            var timeline = WalSegment.ParseTimeline(Path.GetFileName(path));
+            var hasWal = Directory.EnumerateFiles(WalDirectory, $"{timeline.Value:X8}*").Any(file => file != path);
+            if (timeline <= highestOwn || hasWal)
+            {
+                return;
+            }
+
+            File.Delete(path);
+            context.Warn($"Removed {path}, because this cluster has no record of timeline {timeline}");
+        }
+    }
+
+    private string GetPath(Timeline timeline) => Path.Combine(WalDirectory, TimelineHistory.GetFileName(timeline));
+
+    /// <summary>Returns the content of an archived history file, or null if it cannot be restored in time.</summary>
+    private async Task<string?> FetchAsync(Timeline timeline, Instant deadline, CancellationToken cancellationToken)
+    {
+        var timeout = deadline - context.Now;
+        if (_command is null || timeout <= TimeSpan.Zero)
+        {
+            return null;
+        }
+
+        var (name, target) = (TimelineHistory.GetFileName(timeline), $"pg_wal/haagent-{Guid.NewGuid():N}");
+        var path = Path.Combine(context.DataDirectory, target);
+        try
+        {
+            var commands = new WalArchiveCommands(context);
+            var result = await commands.RunAsync(_command, name, target, timeout, cancellationToken);
+            return result.Succeeded && File.Exists(path) ? await File.ReadAllTextAsync(path, cancellationToken) : null;
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+}

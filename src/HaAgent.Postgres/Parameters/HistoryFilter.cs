@@ -1,0 +1,21 @@
+namespace HaAgent.Postgres.Parameters;
+
+/// <summary>A prefix for <c>restore_command</c> that makes PostgreSQL use only the history files in <c>pg_wal</c>.</summary>
+/// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
+internal static class HistoryFilter
+{
+    private const string Prefix = "case %f in *.history) exit 1;; esac; ";
+
+    /// <summary>Returns the command with the filter.</summary>
+    public static string Add(string command) => Prefix + Remove(command);
+
+    /// <summary>Returns the command as the operator wrote it.</summary>
+    public static string Remove(string command) => command.Replace(Prefix, "", StringComparison.Ordinal);
+
+    /// <summary>Returns the command behind the filter; null if the effective command has no filter.</summary>
+    public static string? FindFilteredCommand(IEnumerable<ConfSetting> settings) =>
+        settings.FindEffective("restore_command")?.Value is { } command
+        && command.StartsWith(Prefix, StringComparison.Ordinal)
+            ? Remove(command)
+            : null;
+}
