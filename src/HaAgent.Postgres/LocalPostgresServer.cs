@@ -89,7 +89,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _bootstrapper = new ClusterBootstrapper(
             context,
             _directoryManager,
-            new CustomBootstrap(context, _directoryManager, planner, _catalogs)
+            new CustomBootstrap(context, _directoryManager, planner, _catalogs, ProtectSourceArchiveAsync)
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog);
@@ -126,6 +126,12 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         add => _context.Readings.Changed += value;
         remove => _context.Readings.Changed -= value;
     }
+
+    /// <summary>
+    /// Raised on a pool thread before a new cluster starts from a backup whose archive it must not use. The handler
+    /// must pass <c>haagent.suspend_archiving</c> to <see cref="Configure"/> before it returns.
+    /// </summary>
+    public event Action? SourceArchiveDetected;
 
     /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
     public PostgresDoctor Doctor => new(_context);
@@ -225,6 +231,14 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     ) =>
         RunJobAsync(async () =>
         {
+            // The operator has restored a backup by hand, and not as a replica.
+            var isRestored =
+                Latest.Directory is DataDirectory.Initialized { HasBackupLabel: true, HasStandbySignal: false };
+            if (isRestored && plan is { Timelines.IsNewCluster: true, Follow: null })
+            {
+                await ProtectSourceArchiveAsync(cancellationToken);
+            }
+
             if (!plan.AsPrimary)
             {
                 await _archiver.TakeOverAsync();
@@ -489,6 +503,14 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         finally
         {
             _monitor.RequestFreshPoll();
+        }
+    }
+
+    private async Task ProtectSourceArchiveAsync(CancellationToken cancellationToken)
+    {
+        if (!_context.Options.ReplacesSource && await new SourceArchiveCheck(_context).IsSharedAsync(cancellationToken))
+        {
+            SourceArchiveDetected?.Invoke();
         }
     }
 }

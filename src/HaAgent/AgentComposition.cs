@@ -143,6 +143,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _random = new Random(seed);
         _settings.Listener = this;
         _settings.Catalog = () => postgres.Catalog;
+        postgres.SourceArchiveDetected += _settings.SuspendArchiving;
 
         // Open the guard before the DCS client starts, because the guard must record each lease that the member key
         // uses.

@@ -102,6 +102,12 @@ public static class BootstrapSchema
     /// <summary>The method that creates the first data directory.</summary>
     public static readonly Setting<string> MethodName = Section.Add("method", Scalar, "initdb");
 
+    /// <summary>
+    /// A cluster that is created from a backup replaces the cluster that the backup was taken from, and continues its
+    /// archive. See <see href="docs/operate/restore.md#create-a-copy-of-a-cluster">Create a copy of a cluster</see>.
+    /// </summary>
+    public static readonly Setting<bool> ReplacesSource = Section.Add("replaces_source", Flag, false);
+
     /// <summary>The section of a custom method.</summary>
     public static readonly Setting Method = Section.Optional("<method>", Mapping, MatchedByContent);
 

@@ -23,6 +23,7 @@ public static class ClusterSchema
         SilenceSchema.Section,
         SiteSchema.Section,
         BackupScheduleSchema.Section,
+        ArchiveSchema.Section,
     ];
 
     /// <summary>The schema of the document in the DCS, and of <c>bootstrap.dcs</c>.</summary>

@@ -57,6 +57,12 @@ public static class EffectivePostgresql
             dynamicSection["parameters"] as JsonObject,
             local?["parameters"] as JsonObject
         );
+        if (ArchiveSchema.IsSuspended.ReadOrDefault(dynamic ?? []))
+        {
+            // A custom method would restore a backup of the source cluster.
+            merged.Remove(ReplicaSchema.Methods.Key);
+        }
+
         return merged;
     }
 

@@ -81,6 +81,12 @@ public sealed record HaSettings
     public bool CheckTimeline { get; init; }
     public bool Pause { get; init; }
 
+    /// <inheritdoc cref="ArchiveSchema.IsSuspended"/>
+    public bool IsArchivingSuspended { get; init; }
+
+    /// <summary>Whether the dynamic configuration in effect has a setting that <c>/config</c> still lacks.</summary>
+    public bool HasUnpublishedSetting { get; init; }
+
     /// <summary>The maximum number of lines in <c>/history</c>; 0 for no limit.</summary>
     public int MaxTimelinesHistory { get; init; }
     public TimeSpan MemberSlotsTtl { get; init; } = SlotSchema.MemberSlotsTtl.DefaultValue;

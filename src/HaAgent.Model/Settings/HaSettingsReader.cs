@@ -53,6 +53,7 @@ public static class HaSettingsReader
             PrimaryRaceBackoff = standby is null ? FailoverSchema.RaceBackoff.ReadOrDefault(document) : TimeSpan.Zero,
             CheckTimeline = standby is null && FailoverSchema.CheckTimeline.ReadOrDefault(document),
             Pause = FailoverSchema.Pause.ReadOrDefault(document),
+            IsArchivingSuspended = ArchiveSchema.IsSuspended.ReadOrDefault(document),
             MaxTimelinesHistory = FailoverSchema.MaxHistory.ReadOrDefault(document),
             MemberSlotsTtl = SlotSchema.MemberSlotsTtl.ReadOrDefault(document),
             UseSlots = SlotSchema.UseSlots.ReadOrDefault(document),

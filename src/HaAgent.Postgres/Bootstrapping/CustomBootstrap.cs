@@ -20,7 +20,8 @@ internal sealed class CustomBootstrap(
     ServerContext context,
     DataDirectoryManager directoryManager,
     FilePlanner planner,
-    ParameterCatalogCache catalogs
+    ParameterCatalogCache catalogs,
+    Func<CancellationToken, Task> protectSourceArchive
 )
 {
     private readonly DataDirectoryCommand _command = new(context, directoryManager);
@@ -109,6 +110,7 @@ internal sealed class CustomBootstrap(
         // No server is running, so any PID file came with the backup and is stale.
         File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name));
         CopiedDataDirectory.PrepareForStart(context);
+        await protectSourceArchive(cancellationToken);
         context.Files.AppendBootstrapHba(context.Configuration);
         if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
         {

@@ -125,6 +125,11 @@ internal sealed class ServerFiles(
         var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, warn);
         var include = PrepareBaseFile(configuration, warn);
 
+        if (configuration.IsArchivingSuspended && ReadIncluded(include, "archive_library") is not null)
+        {
+            parameters["archive_library"] = "";
+        }
+
         // A standby cluster follows the timelines of its source, of which its DCS has no record.
         if (recovery is not null && !configuration.IsStandbyCluster)
         {
@@ -144,7 +149,7 @@ internal sealed class ServerFiles(
         );
         changed |= !plan.KeepsHba && WriteLines(managedHbaPath, hbaLines);
         changed |= WriteLines(managedIdentPath, identLines);
-        return changed | RemoveRecoverySettingsFromAutoConf();
+        return changed | RemoveOverridesFromAutoConf(configuration);
     }
 
     /// <summary>Returns whether the operator's included file sets <c>data_directory</c>.</summary>
@@ -277,14 +282,18 @@ internal sealed class ServerFiles(
 
     /// <summary>
     /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of
-    /// upstream server.
+    /// upstream server. Also removes the settings that would override a suspension of archiving.
     /// </summary>
-    private bool RemoveRecoverySettingsFromAutoConf()
+    private bool RemoveOverridesFromAutoConf(PostgresEffectiveConfiguration configuration)
     {
         var path = PostgresConfFile.GetAutoConfPath(options.DataDirectory);
         return File.Exists(path)
-            && PostgresConfFile.RemoveRecoverySettings(File.ReadAllText(path)) is { } cleaned
+            && PostgresConfFile.RemoveSettings(File.ReadAllText(path), IsOverride) is { } cleaned
             && WriteIfDifferent(path, cleaned);
+
+        bool IsOverride(string name) =>
+            RecoveryParameters.Contains(name)
+            || (configuration.IsArchivingSuspended && name is "archive_command" or "archive_library");
     }
 
     private bool WriteIfDifferent(string path, string content, string? modeTemplate = null) =>

@@ -96,7 +96,7 @@ internal static partial class StorageChecks
     private static Finding? JudgeMissingArchive(bool hasNoOpCommand, bool hasReceiver, CheckedMember member) =>
         member switch
         {
-            { IsLeader: false } => null,
+            { IsLeader: false } or { Configuration.IsArchivingSuspended: true } => null,
             _ when hasReceiver => FindingCatalog.ArchiveOff.Ok("WAL is streamed to pg_receivewal"),
             { IsInStandbyCluster: true } => FindingCatalog.ArchiveOnSource.Warning(
                 "this standby cluster archives no WAL, so a restore depends on the archive of its source",

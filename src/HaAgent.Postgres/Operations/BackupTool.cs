@@ -32,7 +32,7 @@ public sealed partial class BackupTool
 
     public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
 
-    public bool CanCreate => (BackupSchema.Create.Read(_settings) ?? FindPgBackRest()) is not null;
+    public bool CanCreate => (CreateCommand ?? FindPgBackRest()) is not null;
 
     internal bool UsesPgBackRest => FindPgBackRest() is not null;
 
@@ -43,10 +43,16 @@ public sealed partial class BackupTool
 
     public RestoreTest RestoreTest => new(_context, this, _settings);
 
+    private bool IsSuspended => _context.Configuration.IsArchivingSuspended;
+
+    private string[]? CreateCommand => IsSuspended ? null : BackupSchema.Create.Read(_settings);
+
     private string[] PgBackRest =>
         FindPgBackRest()
         ?? throw new StepFailedException(
-            "archive_command does not call pgBackRest, and haagent.backup has no command instead"
+            IsSuspended
+                ? "haagent.suspend_archiving is set, because the repository belongs to another cluster"
+                : "archive_command does not call pgBackRest, and haagent.backup has no command instead"
         );
 
     /// <summary>Returns the backups of this cluster, the oldest first.</summary>
@@ -66,16 +72,38 @@ public sealed partial class BackupTool
             );
     }
 
+    /// <summary>Returns false only if pgBackRest shows that its stanza has no WAL of this database system.</summary>
+    internal async Task<bool> MayHaveWalAsync(string systemId, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return JsonInput
+                .Parse(await QueryAsync(["info"], cancellationToken))
+                .GetItems()
+                .Any(stanza =>
+                    stanza.GetInteger("status", "code") == UnreadableRepositoryStatus
+                    || (
+                        stanza.GetItems("db").Any(database => $"{database.GetField("system-id")}" == systemId)
+                        && stanza.GetItems("archive").Any(archive => archive.GetText("max") is not null)
+                    )
+                );
+        }
+        catch (StepFailedException)
+        {
+            return true;
+        }
+    }
+
     /// <summary>Checks that there is a tool, and that it can read its repository if it can list it.</summary>
     public Task CheckAsync(CancellationToken cancellationToken) =>
-        CanList || BackupSchema.Create.Read(_settings) is null ? ListAsync(cancellationToken) : Task.CompletedTask;
+        CanList || CreateCommand is null ? ListAsync(cancellationToken) : Task.CompletedTask;
 
     /// <param name="mayExpire">False after a cutover, when the operator may still need the older backups.</param>
     public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
     {
         var name = type.ToString().ToLowerInvariant();
         string[] options = mayExpire ? [] : ["--no-expire-auto"];
-        var custom = BackupSchema.Create.Read(_settings);
+        var custom = CreateCommand;
         if (custom is null && await ListAsync(cancellationToken) is [])
         {
             await RunAsync([.. PgBackRest, "stanza-create"], LongTimeout, cancellationToken);
@@ -235,7 +263,7 @@ public sealed partial class BackupTool
 
     private string[]? FindPgBackRest()
     {
-        if (BackupSchema.PgBackRest.Read(_settings) is { } configured)
+        if (!IsSuspended && BackupSchema.PgBackRest.Read(_settings) is { } configured)
         {
             return configured;
         }

@@ -17,6 +17,16 @@ namespace HaAgent.Postgres.Settings;
 /// </remarks>
 public sealed class PostgresEffectiveConfiguration
 {
+    /// <summary>The <c>archive_command</c> of a suspended archive. It succeeds, so WAL does not fill the disk.</summary>
+    internal const string SuspendedArchiveCommand = "true # haagent.suspend_archiving";
+
+    /// <summary>The source cluster may use the same timeline IDs, so its WAL must not be restored either.</summary>
+    private static readonly KeyValuePair<string, string>[] SuspendedRecoveryCommands =
+    [
+        new("restore_command", ""),
+        new("archive_cleanup_command", ""),
+    ];
+
     private static readonly string[] ReservedBaseBackupOptions =
     [
         "pgdata",
@@ -53,13 +63,13 @@ public sealed class PostgresEffectiveConfiguration
     private PostgresEffectiveConfiguration(
         PostgresOptions local,
         JsonObject merged,
-        SyncSettings sync,
-        bool hasLogicalSlots,
-        JsonObject? standbyCluster,
+        JsonObject dynamicConfig,
         UpgradedPrograms programs
     )
     {
-        HasLogicalSlots = hasLogicalSlots;
+        var (sync, standbyCluster) = (SyncSettings.Read(dynamicConfig), StandbyCluster.FindSection(dynamicConfig));
+        HasLogicalSlots = PermanentSlot.HasLogicalSlots(dynamicConfig);
+        IsArchivingSuspended = ArchiveSchema.IsSuspended.ReadOrDefault(dynamicConfig);
         IsStandbyCluster = standbyCluster is not null;
         (IsSynchronous, ManagesStandbySlots) = (sync.IsOn, sync.ManagesStandbySlots && standbyCluster is null);
         var warnings = new List<string>();
@@ -69,6 +79,7 @@ public sealed class PostgresEffectiveConfiguration
         var parameters = ReadParameters(merged["parameters"], warnings);
         var standby = ReadMap(standbyCluster);
         RecoveryConf = ExtractRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
+            .SetItems(IsArchivingSuspended ? SuspendedRecoveryCommands : [])
             .SetItems(
                 standby.Where(pair =>
                     pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }
@@ -148,6 +159,9 @@ public sealed class PostgresEffectiveConfiguration
     /// </summary>
     internal bool IsSynchronous { get; }
 
+    /// <inheritdoc cref="ArchiveSchema.IsSuspended"/>
+    internal bool IsArchivingSuspended { get; }
+
     /// <summary>Whether <c>standby_cluster</c> is set.</summary>
     internal bool IsStandbyCluster { get; }
 
@@ -217,9 +231,7 @@ public sealed class PostgresEffectiveConfiguration
         return new PostgresEffectiveConfiguration(
             local,
             EffectivePostgresql.Merge(dynamicConfig, local.Section),
-            SyncSettings.Read(dynamicConfig),
-            PermanentSlot.HasLogicalSlots(dynamicConfig),
-            StandbyCluster.FindSection(dynamicConfig),
+            dynamicConfig,
             previous?._programs ?? new(local)
         );
     }
@@ -251,7 +263,9 @@ public sealed class PostgresEffectiveConfiguration
             result = result.SetItem("hot_standby_feedback", "on");
         }
 
-        return result;
+        return IsArchivingSuspended
+            ? result.SetItem("archive_command", SuspendedArchiveCommand).Remove("archive_library")
+            : result;
     }
 
     /// <summary>Returns whether <c>postgresql.parameters</c> has a parameter from the DCS, not a local one.</summary>

@@ -59,6 +59,9 @@ public sealed record PostgresOptions
     /// <summary>The custom method that creates a new cluster, or null to use initdb.</summary>
     public BootstrapMethod? BootstrapMethod { get; init; }
 
+    /// <inheritdoc cref="BootstrapSchema.ReplacesSource"/>
+    public bool ReplacesSource { get; init; }
+
     /// <summary>The <c>post_bootstrap</c> command and its arguments. Empty if there is none.</summary>
     public ImmutableArray<string> PostBootstrap { get; init; } = [];
 
@@ -128,6 +131,7 @@ public sealed record PostgresOptions
             HasBootstrapSection = bootstrap is not null,
             InitDbArguments = [.. ReadInitDb(root)],
             BootstrapMethod = BootstrapMethod.Read(bootstrap),
+            ReplacesSource = BootstrapSchema.ReplacesSource.Read(root),
             PostBootstrap = [.. BootstrapSchema.PostBootstrap.Read(root) ?? []],
             BootstrapHba = [.. BootstrapSchema.Hba.Read(root) ?? []],
             RunDirectory = runDirectory,

@@ -15,6 +15,7 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.FindingCatalog;
 
@@ -112,6 +113,16 @@ internal static class NodeProblem
             yield return DcsUnreachable
                 .Critical(cause, null, "Check the DCS and the network.", commands.Doctor())
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
+        }
+
+        if (view.Settings.IsArchivingSuspended)
+        {
+            yield return ArchiveSuspended.Warning(
+                "WAL is not archived, because this cluster was created from a backup and has its source's archive",
+                evidence: null,
+                "Configure another archive, or make sure that the source is gone. Then resume archiving and take a backup.",
+                commands.SetSetting(ArchiveSchema.IsSuspended.Path, "false")
+            );
         }
 
         // The files cannot be archived while a cutover keeps all servers stopped.

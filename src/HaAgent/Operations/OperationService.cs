@@ -126,6 +126,7 @@ internal sealed partial class OperationService : BackgroundService
         var due = _schedule.FindDue(cluster, _agent.Settings.Dynamic, _agent.Clock.GetUtcNow());
         if (
             due is not null
+            && !_agent.Settings.Current.IsArchivingSuspended
             && _member is { IsLeader: true, Status: { IsPaused: false, IsDcsRolledBack: false } }
             && OperationPlan.For(cluster, due).FindRefusal(_agent.Settings.Current) is null
         )

@@ -48,6 +48,9 @@ internal sealed class SettingsSource : ISettingsSource
     private long _changeCount;
     private long _reloadCount;
     private bool _isSaved = true;
+
+    /// <summary>Whether archiving is suspended although the last document from the DCS does not say so.</summary>
+    private bool _isSuspensionUnpublished;
     private Task _backgroundTask = Task.CompletedTask;
     private volatile HaSettings _current;
     private string? _noticesLogged;
@@ -139,9 +142,36 @@ internal sealed class SettingsSource : ISettingsSource
         {
             if (stored is not null && !document.HasLostSettings(_current))
             {
-                Apply(stored, _dynamic.Document);
+                // Replacing the document, for example with that of the source cluster, must not end a suspension.
+                _isSuspensionUnpublished =
+                    _current.IsArchivingSuspended
+                    && (stored["haagent"] as JsonObject)?[ArchiveSchema.IsSuspended.Key] is null;
+                Apply(_isSuspensionUnpublished ? WithSuspension(stored) : stored, _dynamic.Document);
             }
         }
+    }
+
+    /// <summary>
+    /// Sets <c>haagent.suspend_archiving</c>, which this member writes to the DCS once it leads. Performs blocking I/O.
+    /// </summary>
+    public void SuspendArchiving()
+    {
+        lock (_lock)
+        {
+            _isSuspensionUnpublished = true;
+            Apply(WithSuspension(_dynamic.Document), _dynamic.Document);
+        }
+
+        // The backup contains the cache file of its source, which a restarted agent would use.
+        RecheckAndSave(isCatalogNew: false);
+        Changed?.Invoke();
+    }
+
+    private static JsonObject WithSuspension(JsonObject document)
+    {
+        var result = document.DeepClone().AsObject();
+        MergePatch.Apply(result, new() { ["haagent"] = new JsonObject { [ArchiveSchema.IsSuspended.Key] = true } });
+        return result;
     }
 
     /// <summary>Sets the URL at which the other members reach this member's REST API.</summary>
@@ -364,6 +394,7 @@ internal sealed class SettingsSource : ISettingsSource
         {
             ConfigGeneration = _changeCount,
             ReloadCount = _reloadCount,
+            HasUnpublishedSetting = _isSuspensionUnpublished,
             ApiUrl = _apiUrl,
             HaProxy = _haProxy,
         };

@@ -261,7 +261,9 @@ internal static class PreconditionRules
 
     private static Decision? RestoreMissingConfig(NodeView view)
     {
-        if (view.Cluster is not { } cluster || (cluster.Config is { } config && !config.HasLostSettings(view.Settings)))
+        var isComplete =
+            view.Cluster?.Config?.HasLostSettings(view.Settings) == false && !view.Settings.HasUnpublishedSetting;
+        if (view.Cluster is not { } cluster || isComplete)
         {
             return null;
         }
