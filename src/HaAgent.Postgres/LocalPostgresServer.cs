@@ -14,6 +14,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Lifecycle;
 using HaAgent.Postgres.Operations;
 using HaAgent.Postgres.Processes;
@@ -69,6 +70,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     private readonly DivergenceInspector _divergenceInspector;
     private readonly DataDirectoryManager _directoryManager;
     private readonly RemotePrimaryLocator _remotePrimaryLocator;
+    private readonly StandbyLeaderName _nameAtSource;
     private readonly DivergedWalSaver _divergedWalSaver;
 
     private LocalPostgresServer(ServerContext context)
@@ -78,6 +80,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _monitor = new ServerMonitor(context);
         _writeProbe = new WriteProbe(context, _monitor);
         var planner = new FilePlanner(context);
+        _nameAtSource = planner.NameAtSource;
         _starter = new PostmasterStarter(context, _monitor, _catalogs, planner);
         _applier = new ConfigurationApplier(context, _catalogs, planner);
         _syncStandbyNamesUpdater = new SyncStandbyNamesUpdater(context, _monitor);
@@ -457,6 +460,12 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) =>
         Task.Run(() => _walChunks.AppendAsync(chunk, cancellationToken), cancellationToken);
+
+    public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.Run(
+            () => _nameAtSource.RefreshAsync(WalSource.FromUpstream(source)!, cancellationToken),
+            cancellationToken
+        );
 
     public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(_context, "restoring the timeline history", logOnlyFailure: true, async () =>

@@ -12,6 +12,10 @@ public interface IServerReplication : IServerProbe
     /// </summary>
     Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken);
 
+    /// <summary>Queries the source of a standby cluster to choose the standby leader's <c>application_name</c>.</summary>
+    /// <returns>Whether the name has changed. It takes effect at the next <see cref="ApplyAsync"/>.</returns>
+    Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken);
+
     /// <summary>
     /// Sets <c>synchronous_standby_names</c> on the running server and waits until the value is in effect. The value
     /// overrides the operator's setting and is kept when the server restarts as primary. Once synchronous mode is off,

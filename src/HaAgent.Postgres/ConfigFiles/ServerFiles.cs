@@ -24,6 +24,9 @@ internal sealed record FilePlan(
 {
     public bool IsStandbyLeader => Source?.Remote is not null;
 
+    /// <summary>The <c>application_name</c> of a standby leader; null for any other member.</summary>
+    public string? NameAtSource { get; init; }
+
     /// <summary>The options of a <see cref="StartFallback"/>; empty for a start with the configured values.</summary>
     public string[] FallbackArguments { get; init; } = [];
 }
@@ -185,7 +188,7 @@ internal sealed class ServerFiles(
         if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } connectionOptions)
         {
             PassFile.Write(options.PassFile, plan.Source.Hosts, credentials);
-            connectionOptions["application_name"] = options.Name;
+            connectionOptions["application_name"] = plan.NameAtSource ?? options.Name;
             if (credentials.Password is not null)
             {
                 connectionOptions["passfile"] = options.PassFile;

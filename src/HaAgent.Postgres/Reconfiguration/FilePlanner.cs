@@ -5,6 +5,7 @@ using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.StandbyClusters;
 using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Reconfiguration;
@@ -16,6 +17,8 @@ namespace HaAgent.Postgres.Reconfiguration;
 internal sealed class FilePlanner(ServerContext context)
 {
     private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);
+
+    public StandbyLeaderName NameAtSource { get; } = new(context);
 
     /// <summary>
     /// Discards the cached validation result, so that the next plan checks previously rejected settings again. Called
@@ -60,7 +63,10 @@ internal sealed class FilePlanner(ServerContext context)
             binary?.Version ?? context.Binary.LastVersion,
             isPrimary,
             source
-        );
+        )
+        {
+            NameAtSource = source?.Remote is null ? null : await NameAtSource.GetAsync(source, cancellationToken),
+        };
     }
 
     private static ImmutableSortedDictionary<string, string> GetRecoverySettings(

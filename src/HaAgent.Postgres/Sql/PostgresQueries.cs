@@ -327,6 +327,10 @@ internal static class PostgresQueries
 
     public const string ReadHistoryFile = "SELECT pg_read_binary_file($1::text)";
 
+    /// <summary>Reads the dynamic configuration that HaAgent or Patroni has saved; null if there is none.</summary>
+    public const string ReadDynamicConfiguration =
+        "SELECT pg_read_binary_file('patroni.dynamic.json', 0, 2000000, true)";
+
     /// <summary>
     /// Reads $2 bytes of a primary's WAL on timeline $4 (eight hexadecimal digits). The range starts one byte before
     /// LSN $1 and ends at LSN $3. Returns the segment name, the offset, the bytes, and whether the primary has flushed

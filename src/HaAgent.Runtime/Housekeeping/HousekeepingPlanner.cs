@@ -29,6 +29,7 @@ internal static class HousekeepingPlanner
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
         ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
         ("the check for a newer timeline", (view, _) => GetHistoryRestoreIfDue(view)),
+        ("the check of the source cluster", (view, _) => GetNameRefreshIfDue(view)),
         ("the check of the replication slots", (view, _) => GetSlotChangesIfDue(view)),
         ("the check for a checkpoint", (view, _) => GetCheckpointIfDue(view)),
         ("the check for paused replay", (view, _) => GetResumeReplayIfDue(view)),
@@ -122,6 +123,11 @@ internal static class HousekeepingPlanner
         var readsArchive = view.Sql() is { InRecovery: true, IsStreaming: false, RestoreCommand: not null };
         return readsArchive && view.Job is null && view.Timeline() < own.Newest ? new(own) : null;
     }
+
+    private static HousekeepingTask.RefreshNameAtSource? GetNameRefreshIfDue(NodeView view) =>
+        view.State.Server.AppliedConfiguration?.Follow is { Remote: not null, HasAddress: true } source
+            ? new(source)
+            : null;
 
     private static HousekeepingTask.ResumeReplay? GetResumeReplayIfDue(NodeView view) =>
         (view.Sql() is { InRecovery: true, ReplayPaused: true } || DoesQueryBlockCommits(view))

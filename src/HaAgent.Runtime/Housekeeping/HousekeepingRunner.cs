@@ -39,6 +39,9 @@ internal sealed class HousekeepingRunner(
     /// </summary>
     private static readonly TimeSpan PausedReplayCheckInterval = TimeSpan.FromSeconds(30);
 
+    /// <summary>How often a standby leader checks whether its source has changed <c>synchronous_mode</c>.</summary>
+    private static readonly TimeSpan SourceCheckInterval = TimeSpan.FromSeconds(15);
+
     /// <summary>How long a round waits for a task to end after the task has timed out.</summary>
     private static readonly TimeSpan CancellationGrace = TimeSpan.FromMilliseconds(100);
 
@@ -182,6 +185,9 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.RestoreHistory restore:
                 StartPoll(task, RetryDelay, () => postgres.RestoreHistoryAsync(restore.Timelines, default));
+                break;
+            case HousekeepingTask.RefreshNameAtSource refresh:
+                StartPoll(task, SourceCheckInterval, () => RefreshNameAtSourceAsync(refresh.Source));
                 break;
             case HousekeepingTask.WarmUp warmUp:
                 peers.WarmUp(warmUp.Peers);
@@ -328,6 +334,15 @@ internal sealed class HousekeepingRunner(
         {
             await loop.Faults.RunAsync(task.Name, poll);
             _notBefore[task.Name] = Instant.Now(loop.Clock) + interval;
+        }
+    }
+
+    private async Task RefreshNameAtSourceAsync(Upstream source)
+    {
+        if (await postgres.RefreshNameAtSourceAsync(source, CancellationToken.None))
+        {
+            // This event marks the configuration files as stale, so they are written again.
+            loop.Node.ApplyAndWake(new ConfigurationApplyStarted());
         }
     }
 

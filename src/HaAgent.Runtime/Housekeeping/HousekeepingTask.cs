@@ -49,6 +49,8 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record RestoreHistory(OwnTimelines Timelines) : HousekeepingTask("timeline history from the archive");
 
+    public sealed record RefreshNameAtSource(Upstream Source) : HousekeepingTask("name at the source cluster");
+
     public sealed record WakeRecovery() : HousekeepingTask("reconnecting to the leader");
 
     /// <summary>Resumes paused replay, or else terminates the sessions that block replay.</summary>

@@ -485,6 +485,9 @@ internal sealed class SimPostgresAdapter : IPostgresServer
             return null;
         });
 
+    public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult(false);
+
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         _rejoinJobs.ReadHistoryAsync(timeline);
 

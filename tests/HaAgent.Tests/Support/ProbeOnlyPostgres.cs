@@ -83,6 +83,9 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IServerWal
 
     public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult(false);
+
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();
 

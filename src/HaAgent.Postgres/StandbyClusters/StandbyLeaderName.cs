@@ -1,0 +1,66 @@
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.StandbyClusters;
+
+/// <summary>Chooses the <c>application_name</c> with which a standby leader connects to its source.</summary>
+/// <remarks>See docs/adr/0079-name-of-a-standby-leader.md.</remarks>
+internal sealed class StandbyLeaderName(ServerContext context)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    private volatile string? _name;
+
+    /// <summary>No member can have this name, because a member's name cannot contain a slash.</summary>
+    private string QualifiedName => $"{context.Options.Scope}/{context.Options.Name}";
+
+    /// <summary>Returns the name. Only the first call queries the source.</summary>
+    public async Task<string> GetAsync(WalSource source, CancellationToken cancellationToken) =>
+        _name ??= await ChooseAsync(source, cancellationToken);
+
+    /// <summary>Queries the source again, and returns whether the name has changed.</summary>
+    public async Task<bool> RefreshAsync(WalSource source, CancellationToken cancellationToken)
+    {
+        var previous = _name;
+        _name = await ChooseAsync(source, cancellationToken);
+        return _name != previous;
+    }
+
+    private async Task<string> ChooseAsync(WalSource source, CancellationToken cancellationToken)
+    {
+        var answers = await Task.WhenAll(
+            source.Hosts.Select(host => IsInSynchronousModeAsync(host, cancellationToken))
+        );
+
+        // Without an answer, the name in the configuration file stays.
+        var isQualified = answers.FirstOrDefault(answer => answer is not null)
+            ?? context
+                .ReadConfFiles()
+                .FindEffective("primary_conninfo")
+                ?.Value.Contains(QualifiedName, StringComparison.Ordinal);
+        return isQualified == true ? QualifiedName : context.Options.Name;
+    }
+
+    /// <summary>Returns whether the host's agent chooses the synchronous standbys; null if that is unknown.</summary>
+    private async Task<bool?> IsInSynchronousModeAsync(UpstreamAddress host, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await context.ConnectAsync(host, Timeout, cancellationToken);
+            return await session.QueryAsync(PostgresQueries.ReadDynamicConfiguration) is [[byte[] content]]
+                && DynamicDocument.Parse(Encoding.UTF8.GetString(content)) is { } document
+                && SyncSchema.Mode.ReadOrDefault(document) != SyncMode.Off;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
+        {
+            return null;
+        }
+    }
+}
