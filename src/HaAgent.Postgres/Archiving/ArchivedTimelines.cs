@@ -96,7 +96,9 @@ internal sealed class ArchivedTimelines(ServerContext context)
 
         var local = PgControlFile.Read(context.DataDirectory).Checkpoint.Timeline;
         var highestOwn = Timeline.Max(local, own.Newest, cluster.HighestTimeline);
-        foreach (var path in Directory.GetFiles(WalDirectory, "0*.history").OrderDescending(StringComparer.Ordinal))
+        foreach (
+            var path in Directory.GetFiles(WalDirectory, "0???????.history").OrderDescending(StringComparer.Ordinal)
+        )
         {
             var timeline = WalSegment.ParseTimeline(Path.GetFileName(path));
             var hasWal = Directory.EnumerateFiles(WalDirectory, $"{timeline.Value:X8}*").Any(file => file != path);

@@ -53,10 +53,6 @@ internal static class PostgresConfFile
     public static string RenderLines(IEnumerable<string> lines) =>
         Header + "\n" + string.Concat(lines.Select(line => line + "\n"));
 
-    /// <summary>Returns the content without recovery settings, or null if it contains none.</summary>
-    public static string? RemoveRecoverySettings(string content) =>
-        RemoveSettings(content, RecoveryParameters.Contains);
-
     /// <summary>Returns the content without the matching settings, or null if no setting matches.</summary>
     public static string? RemoveSettings(string content, Func<string, bool> isUnwanted)
     {

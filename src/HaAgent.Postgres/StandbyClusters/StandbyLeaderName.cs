@@ -25,12 +25,11 @@ internal sealed class StandbyLeaderName(ServerContext context)
     public async Task<string> GetAsync(WalSource source, CancellationToken cancellationToken) =>
         _name ??= await ChooseAsync(source, cancellationToken);
 
-    /// <summary>Queries the source again, and returns whether the name has changed.</summary>
+    /// <summary>Queries the source again, and returns whether the configuration file has another name.</summary>
     public async Task<bool> RefreshAsync(WalSource source, CancellationToken cancellationToken)
     {
-        var previous = _name;
         _name = await ChooseAsync(source, cancellationToken);
-        return _name != previous;
+        return _name != ReadConfiguredName();
     }
 
     private async Task<string> ChooseAsync(WalSource source, CancellationToken cancellationToken)
@@ -38,14 +37,19 @@ internal sealed class StandbyLeaderName(ServerContext context)
         var answers = await Task.WhenAll(
             source.Hosts.Select(host => IsInSynchronousModeAsync(host, cancellationToken))
         );
+        return answers.FirstOrDefault(answer => answer is not null) switch
+        {
+            true => QualifiedName,
+            false => context.Options.Name,
+            null => _name ?? ReadConfiguredName(),
+        };
+    }
 
-        // Without an answer, the name in the configuration file stays.
-        var isQualified = answers.FirstOrDefault(answer => answer is not null)
-            ?? context
-                .ReadConfFiles()
-                .FindEffective("primary_conninfo")
-                ?.Value.Contains(QualifiedName, StringComparison.Ordinal);
-        return isQualified == true ? QualifiedName : context.Options.Name;
+    private string ReadConfiguredName()
+    {
+        var connInfo = context.ReadConfFiles().FindEffective("primary_conninfo")?.Value ?? "";
+        var option = ConnInfo.Render(new Dictionary<string, string> { ["application_name"] = QualifiedName });
+        return connInfo.Contains(option, StringComparison.Ordinal) ? QualifiedName : context.Options.Name;
     }
 
     /// <summary>Returns whether the host's agent chooses the synchronous standbys; null if that is unknown.</summary>

@@ -1,8 +1,8 @@
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
-using HaAgent.Runtime.Context;
 
 namespace HaAgent.Runtime.Effects;
 
@@ -11,7 +11,7 @@ namespace HaAgent.Runtime.Effects;
 internal sealed class DataDirectorySteps(
     IServerData data,
     IServerLifecycle server,
-    NodeContext node,
+    Func<OwnTimelines> getTimelines,
     PhaseReporter setPhase
 )
 {
@@ -87,7 +87,7 @@ internal sealed class DataDirectorySteps(
         CancellationToken cancellationToken
     )
     {
-        plan = plan with { Timelines = node.State.GetOwnTimelines() };
+        plan = plan with { Timelines = getTimelines() };
         var started = await server.StartAsync(plan, deadline, timeout, cancellationToken);
         return new JobResult.Started(started.Outcome, started.Detail);
     }

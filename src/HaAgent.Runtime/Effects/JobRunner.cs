@@ -59,7 +59,7 @@ internal sealed class JobRunner(
     /// <summary>The connection poolers that are paused before a planned shutdown of the primary, or null.</summary>
     public IConnectionPoolers? Poolers { get; init; }
 
-    private DataDirectorySteps Data => new(postgres, postgres, loop.Node, SetPhase);
+    private DataDirectorySteps Data => new(postgres, postgres, () => loop.Node.State.GetOwnTimelines(), SetPhase);
 
     private ShutdownSteps Shutdown =>
         new(postgres, scripts, settings, loop.Clock, SetPhase, LogSlowStop)

@@ -264,8 +264,24 @@ internal static class NodeProblem
                 ?? Eligibility.CheckQuorum(view);
         }
 
+        // The usual advice is a failover to this member, which could replace the cluster's data with another's.
+        if (obstacle is not null && IsOnUnrecordedTimeline(view))
+        {
+            return ElectionBlocked.Critical(
+                $"the server is on timeline {view.Timeline()}, which no leader of this cluster has recorded",
+                evidence: null,
+                "It may have replayed the WAL of another cluster. Prefer another member, or check this one's data first.",
+                new AdviceCommands(view.Scope, view.Self).List()
+            );
+        }
+
         return obstacle is { } reason ? Report(view, ElectionBlocked, reason, view.Self) : null;
     }
+
+    private static bool IsOnUnrecordedTimeline(NodeView view) =>
+        view.Settings.Standby is null
+        && view.State.GetOwnTimelines() is { IsNewCluster: false, Cluster: { } cluster } own
+        && view.Timeline() > Timeline.Max(own.Newest, cluster.HighestTimeline);
 
     /// <summary>
     /// Returns whether a repair has failed since the server last stopped. Earlier failures are ignored, because they
