@@ -181,4 +181,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IServerLife
     private void AdvanceTo(Instant instant) => Clock.Advance(Instant.Max(Now, instant) - Now);
 
     private static NotSupportedException Unexpected() => new("A shutdown job is not expected to call this method.");
+
+    public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult(false);
 }

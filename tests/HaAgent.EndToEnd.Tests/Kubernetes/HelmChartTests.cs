@@ -109,7 +109,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             helm uninstall db
             kubectl delete persistentvolumeclaims,endpoints,configmaps -l app.kubernetes.io/name=haagent,cluster-name=db
             kubectl delete secret db-passwords
-            deploy --values values.yaml --values - <<<'localConfig: {bootstrap: {method: pgbackrest,
+            deploy --values values.yaml --values - <<<'localConfig: {bootstrap: {replaces_source: true, method: pgbackrest,
               pgbackrest: {command: pgbackrest --stanza=db restore, keep_existing_recovery_conf: true, no_params: true}}}'
             eventually sql 'SELECT 1 / count(*) FROM writes' db-pooler
             """

@@ -45,6 +45,55 @@ public class CustomBootstrapTests
         Assert.Contains("recovery stopping at restore point \"here\"", b.Log.ToString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("cp %p /source/%f", "postgresql.conf", true)]
+    [InlineData("cp %p /own/%f", "postgresql.conf", false)]
+    [InlineData("cp %p /own/%f", "postgresql.auto.conf", true)]
+    public async Task SuspendsArchiving_WhenTheCommandIsThatOfTheSource(
+        string command,
+        string sourceFile,
+        bool isShared
+    )
+    {
+        await using var a = await StartArchivingPrimaryAsync();
+        await WriteAroundRestorePointAsync(a);
+        await File.AppendAllTextAsync(
+            Path.Join(a.RootDirectory, "backup", sourceFile),
+            "archive_command = 'cp %p /source/%f'\n",
+            TestServer.Cancellation
+        );
+        await using var b = await OpenWithCustomBootstrapAsync(
+            a,
+            new() { ["restore_command"] = $"cp '{a.RootDirectory}/archive/%f' %p" }
+        );
+        Configure(isSuspended: false);
+        b.Server.SourceArchiveDetected += () => Configure(isSuspended: true);
+
+        TestServer.AssertSucceeded(await b.Server.InitializeAsync(TestServer.Cancellation));
+        await b.StartAsync(asPrimary: true);
+
+        Assert.Equal(
+            isShared ? "true # haagent.suspend_archiving" : command,
+            await b.QueryAsync(
+                "SELECT reset_val FROM pg_settings WHERE name = 'archive_command'",
+                password: "new password"
+            )
+        );
+
+        void Configure(bool isSuspended) =>
+            b.Server.Configure(
+                b.Options,
+                new()
+                {
+                    ["haagent"] = new JsonObject { ["suspend_archiving"] = isSuspended },
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["parameters"] = new JsonObject { ["archive_command"] = command },
+                    },
+                }
+            );
+    }
+
     [Fact]
     public async Task WaitsForOperator_WhenRecoveryPausesAtTarget()
     {

@@ -223,7 +223,7 @@ public partial class DivergedWalSaverTests
         Assert.Contains(text, server.Log.ToString(), StringComparison.Ordinal);
 
     private static DataDirectorySteps CreateJobSteps(TestServer server) =>
-        new(server.Server, server.Server, (_, _) => { });
+        new(server.Server, server.Server, () => default, (_, _) => { });
 
     private static string GetSaveRoot(TestServer server) => server.Options.DataDirectory + ".haagent-diverged-wal";
 

@@ -40,11 +40,12 @@ public class PostgresConfFileTests
     {
         Assert.Equal(
             "# x\nwork_mem = '1MB'\n",
-            PostgresConfFile.RemoveRecoverySettings(
-                "# x\nprimary_conninfo = 'host=x'\nwork_mem = '1MB'\nRESTORE_command='y'\n"
+            PostgresConfFile.RemoveSettings(
+                "# x\nprimary_conninfo = 'host=x'\nwork_mem = '1MB'\nRESTORE_command='y'\n",
+                RecoveryParameters.Contains
             )
         );
-        Assert.Null(PostgresConfFile.RemoveRecoverySettings("work_mem = '1MB'\n"));
+        Assert.Null(PostgresConfFile.RemoveSettings("work_mem = '1MB'\n", RecoveryParameters.Contains));
     }
 
     [Fact]

@@ -4,7 +4,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks part of invariant S7: no agent starts a timeline with an ID that another server has already used.
+/// Checks part of invariant S7: no agent starts a timeline with an ID that another server has already used, and no
+/// server follows the timeline of another cluster.
 /// </summary>
 internal sealed class TimelineUniquenessChecker(SimCluster cluster)
 {
@@ -18,6 +19,14 @@ internal sealed class TimelineUniquenessChecker(SimCluster cluster)
 
     /// <summary>The servers that an operator promoted. PostgreSQL chose their timeline IDs without the agent.</summary>
     private readonly HashSet<SimPostgresServer> _manuallyPromoted = [];
+
+    public void Sample()
+    {
+        foreach (var node in cluster.Nodes.Where(node => node.Server.Directory.Branch is { IsForeign: true }))
+        {
+            cluster.Violations.Add("S7", $"{node.Name} has replayed the WAL of another cluster");
+        }
+    }
 
     public void OnPromoteIssued(SimPostgresServer server, string originator)
     {

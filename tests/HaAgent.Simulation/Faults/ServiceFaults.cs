@@ -12,6 +12,7 @@ internal static class ServiceFaults
     [
         new("fast profile selected", 3, OperatorFaults.SelectFastProfile) { MinHits = 20 },
         new(CrashUnderLoad.Name, 6, CrashUnderLoad.Inject),
+        ForeignTimeline.Kind,
         StallFaults.HungPromotion,
         StallFaults.FrozenWalSender,
         WalDamage.Kind,

@@ -74,6 +74,9 @@ internal sealed class SimDirectory
     /// <summary>The highest timeline for which the directory has a history file.</summary>
     public Timeline HighestKnownTimeline { get; set; }
 
+    /// <summary>The branches whose history files the agent has restored from the archive.</summary>
+    public HashSet<WalBranch> RestoredHistories { get; } = [];
+
     /// <summary>
     /// The highest timeline ID that a promotion must skip. The real agent writes placeholder history files for this,
     /// and removes them at the next start.
@@ -193,6 +196,7 @@ internal sealed class SimDirectory
         Flushed = Written = OldestLsn = Lsn.Unknown;
         AdditionalRedo = ByteCount.Zero;
         HighestKnownTimeline = HighestSkippedTimeline = Timeline.Unknown;
+        RestoredHistories.Clear();
         UpstreamUrl = SlotName = DynamicConfig = null;
         IsSynchronous = null;
         SynchronousStandbyNames = "";

@@ -90,6 +90,9 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
         return _branches[^1];
     }
 
+    /// <summary>Returns a timeline ID that no server has used.</summary>
+    public Timeline GetUnusedTimeline() => new(_branches.Max(branch => branch.TimelineId.Value) + 1);
+
     public WalBranch GetBranch(int id) => _branches[id - 1];
 
     public string NewSystemIdentifier() => $"74{_random.Next() % 100_000_000_000_000_000UL:00000000000000000}";

@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Simulation.Postgres;
@@ -31,13 +32,15 @@ internal sealed class SimWalArchive(ulong segmentSize = 64 << 10)
     /// Finds archived WAL that continues from the given position, preferring the latest timeline. Returns the end of
     /// that WAL, or null if there is none.
     /// </summary>
-    public (WalBranch Branch, Lsn End)? FindWalAfter(WalBranch branch, Lsn position)
+    /// <param name="histories">The other timelines that the standby has a history file for.</param>
+    public (WalBranch Branch, Lsn End)? FindWalAfter(WalBranch branch, Lsn position, IReadOnlySet<WalBranch> histories)
     {
         (WalBranch Branch, Lsn End)? best = null;
         foreach (var (archivedBranch, end) in _archived)
         {
             if (
                 end > position
+                && (archivedBranch.TimelineId == branch.TimelineId || histories.Contains(archivedBranch))
                 && archivedBranch.Includes(branch, position, end)
                 && (best is null || archivedBranch.TimelineId > best.Value.Branch.TimelineId)
             )
@@ -63,4 +66,14 @@ internal sealed class SimWalArchive(ulong segmentSize = 64 << 10)
             return newest;
         }
     }
+
+    /// <summary>Gives a standby the history files that its agent accepts.</summary>
+    public void RestoreHistory(SimDirectory directory, OwnTimelines own) =>
+        directory.RestoredHistories.UnionWith(
+            _archived
+                .Select(entry => entry.Branch)
+                .Where(branch =>
+                    branch.BuildHistoryFile() is [.., var origin] && own.Contains(branch.TimelineId, origin)
+                )
+        );
 }

@@ -360,7 +360,14 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     private void ReadArchive()
     {
-        if (Server.Environment.Archive?.FindWalAfter(Directory.Branch!, Directory.Written) is { } archived)
+        if (
+            Server.Environment.Archive?.FindWalAfter(
+                Directory.Branch!,
+                Directory.Written,
+                Directory.RestoredHistories
+            ) is
+            { } archived
+        )
         {
             World.Count("caught up from the archive");
             Directory.Branch = archived.Branch;

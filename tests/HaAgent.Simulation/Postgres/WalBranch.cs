@@ -43,6 +43,9 @@ internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, 
     /// <summary>The <see cref="Generation"/> of the latest restore that this branch descends from, or 0.</summary>
     public long RestoredIn { get; set; } = parent?.RestoredIn ?? 0;
 
+    /// <summary>Whether another cluster wrote this branch or one of its ancestors.</summary>
+    public bool IsForeign { get; set; } = parent?.IsForeign ?? false;
+
     public void Extend(Lsn end) => End = Lsn.Max(End, end);
 
     public void Add(SimCheckpoint checkpoint) => _checkpoints.Add(checkpoint);

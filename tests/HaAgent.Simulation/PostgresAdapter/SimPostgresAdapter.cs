@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -487,6 +488,12 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.FromResult(false);
+
+    public async Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        _context.Server.Environment.Archive?.RestoreHistory(_context.Directory, own);
+    }
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         _rejoinJobs.ReadHistoryAsync(timeline);

@@ -105,6 +105,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
         WriteFiles(server, plan.AsPrimary, plan.Follow);
         server.Directory.SkipsRecoveryCommands = plan.SkipsRecoveryCommands;
         server.Directory.HighestSkippedTimeline = Timeline.Unknown;
+        server.Environment.Archive?.RestoreHistory(server.Directory, plan.Timelines);
         server.Directory.HasStandbySignal = !plan.AsPrimary && server.Directory.Content == DirectoryContent.Initialized;
         cancellationToken.ThrowIfCancellationRequested();
         if (context.HasDeadlinePassed(notAfter))

@@ -103,6 +103,7 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += WriteRecovery.Sample;
         _client.AboutToWrite += _elections.Sample;
         _client.AboutToWrite += _replicaDivergence.Sample;
+        _client.AboutToWrite += _timelines.Sample;
         _client.AboutToWrite += _logicalSlot.Consume;
         _client.AboutToWrite += _failsafeAvailability.Sample;
         _cluster.EventApplied += _failsafePromises.OnEventApplied;

@@ -5,6 +5,7 @@ using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;
+using HaAgent.Simulation.Faults;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Scenarios;
@@ -57,6 +58,9 @@ internal sealed partial class ScenarioRunner
             runner.GetNode(groups[1].Value).Guard.CannotStart = false
         ),
         (@"(\w+)'s guard is killed", (runner, groups) => runner.GetNode(groups[1].Value).Guard.Process?.Kill()),
+        (@"a copy of (\w+) archives a timeline", (runner, groups) =>
+            ForeignTimeline.Archive(runner.GetNode(groups[1].Value).Server)
+        ),
         (@"(\w+)'s host is frozen", (runner, groups) => runner.GetNode(groups[1].Value).Host.Freeze()),
         (@"(\w+)'s host is thawed", (runner, groups) => runner.GetNode(groups[1].Value).Host.Thaw()),
         (@"(\w+)'s host is lost", (runner, groups) => runner.Cluster.PowerOff(runner.GetNode(groups[1].Value))),

@@ -5,11 +5,12 @@ namespace HaAgent.Testing.Operations;
 
 /// <summary>A pgBackRest repository that all nodes of a cluster share.</summary>
 /// <param name="program">The path of <c>pgbackrest</c>.</param>
-public sealed class PgBackRestRepository(TestCluster cluster, string program)
+/// <param name="directory">The repository of another cluster, or null for one of its own.</param>
+public sealed class PgBackRestRepository(TestCluster cluster, string program, string? directory = null)
 {
     private const string Stanza = "demo";
 
-    public string RootDirectory => Path.Join(cluster.RootDirectory, "repository");
+    public string RootDirectory => directory ?? Path.Join(cluster.RootDirectory, "repository");
 
     public string ArchiveDirectory => Path.Join(RootDirectory, "archive");
 
@@ -43,7 +44,7 @@ public sealed class PgBackRestRepository(TestCluster cluster, string program)
                 tablespace-map-all={GetTablespaceRoot(node)}
                 """
             );
-            var command = $"{program} {string.Join(' ', GetOptions(node))}";
+            var command = GetCommand(node);
             node.WriteConfiguration(
                 node.Configuration.WithSetting("postgresql.parameters.archive_mode", true)
                     .WithSetting("postgresql.parameters.archive_command", $"{command} archive-push %p")
@@ -51,6 +52,9 @@ public sealed class PgBackRestRepository(TestCluster cluster, string program)
             );
         }
     }
+
+    /// <summary>Returns the program with the options of a node.</summary>
+    public string GetCommand(TestNode node) => $"{program} {string.Join(' ', GetOptions(node))}";
 
     /// <summary>Runs pgBackRest with the configuration of a node.</summary>
     public Task<CommandResult> RunAsync(TestNode node, params string[] arguments) =>
