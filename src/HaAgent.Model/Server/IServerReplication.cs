@@ -12,7 +12,9 @@ public interface IServerReplication : IServerProbe
     /// </summary>
     Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken);
 
-    /// <summary>Queries the source of a standby cluster to choose the standby leader's <c>application_name</c>.</summary>
+    /// <summary>
+    /// Queries the source of a standby cluster to choose the standby leader's <c>application_name</c>.
+    /// </summary>
     /// <returns>Whether the name has changed. It takes effect at the next <see cref="ApplyAsync"/>.</returns>
     Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken);
 
@@ -68,7 +70,11 @@ public interface IServerReplication : IServerProbe
 /// <param name="IsStarting">
 /// Whether the server is still starting up. If so, it is signaled to reload but is not queried.
 /// </param>
-public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false);
+public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false)
+{
+    /// <inheritdoc cref="Cluster.OwnTimelines.IsNewCluster"/>
+    public bool IsNewCluster { get; init; }
+}
 
 /// <summary>The result of applying a configuration.</summary>
 /// <param name="Reloaded">Whether the server was signaled to reload.</param>

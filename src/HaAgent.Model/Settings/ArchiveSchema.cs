@@ -5,7 +5,9 @@ namespace HaAgent.Model.Settings;
 /// <summary>Declares the setting that keeps a copy of a cluster out of its source's archive.</summary>
 public static class ArchiveSchema
 {
-    /// <summary>See <see href="docs/operate/restore.md#create-a-copy-of-a-cluster">Create a copy of a cluster</see>.</summary>
+    /// <summary>
+    /// See <see href="docs/operate/restore.md#create-a-copy-of-a-cluster">Create a copy of a cluster</see>.
+    /// </summary>
     public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Archive");
 
     /// <summary>

@@ -51,7 +51,10 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     /// </summary>
     public async Task<bool> RestoreAsync(string file, CancellationToken cancellationToken)
     {
-        if (!context.Configuration.RecoveryConf.TryGetValue("restore_command", out var template))
+        if (
+            context.Configuration.IsArchivingSuspended
+            || !context.Configuration.RecoveryConf.TryGetValue("restore_command", out var template)
+        )
         {
             return false;
         }

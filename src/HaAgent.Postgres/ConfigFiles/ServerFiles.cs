@@ -27,6 +27,9 @@ internal sealed record FilePlan(
     /// <summary>The <c>application_name</c> of a standby leader; null for any other member.</summary>
     public string? NameAtSource { get; init; }
 
+    /// <inheritdoc cref="Model.Cluster.OwnTimelines.IsNewCluster"/>
+    public bool IsNewCluster { get; init; }
+
     /// <summary>The options of a <see cref="StartFallback"/>; empty for a start with the configured values.</summary>
     public string[] FallbackArguments { get; init; } = [];
 }
@@ -136,7 +139,7 @@ internal sealed class ServerFiles(
         // A standby cluster follows the timelines of its source, of which its DCS has no record.
         if (recovery is not null && !configuration.IsStandbyCluster)
         {
-            AddHistoryFilter(recovery, include);
+            RestrictArchiveAccess(plan, recovery, include);
         }
 
         if (options.ConfigDirectory != options.DataDirectory || IncludeSetsDataDirectory(include))
@@ -167,8 +170,19 @@ internal sealed class ServerFiles(
     /// </remarks>
     private bool IncludeSetsDataDirectory(string include) => ReadIncluded(include, "data_directory") is not null;
 
-    private void AddHistoryFilter(SortedDictionary<string, string> recovery, string include)
+    private void RestrictArchiveAccess(FilePlan plan, SortedDictionary<string, string> recovery, string include)
     {
+        if (plan.Configuration.IsArchivingSuspended)
+        {
+            recovery["archive_cleanup_command"] = "";
+
+            // A copy needs the source's WAL until its first promotion. After that, both may use the same timeline IDs.
+            if (!plan.IsNewCluster)
+            {
+                recovery["restore_command"] = "";
+            }
+        }
+
         if (
             (recovery.GetValueOrDefault("restore_command") ?? ReadIncluded(include, "restore_command"))
             is [_, ..] command

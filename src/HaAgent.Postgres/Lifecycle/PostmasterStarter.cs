@@ -95,26 +95,12 @@ internal sealed class PostmasterStarter(
         }
 
         PrepareSyncStandbyNames(plan);
-        var firstResult = await LaunchAsync(
-            filePlan,
-            plan.Timelines,
-            spawnDeadline,
-            readyDeadline,
-            killCount,
-            cancellationToken
-        );
+        var firstResult = await LaunchWithAsync(filePlan);
         var result = firstResult;
         while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
         {
             filePlan = retryPlan;
-            result = await LaunchAsync(
-                filePlan,
-                plan.Timelines,
-                spawnDeadline,
-                readyDeadline,
-                killCount,
-                cancellationToken
-            );
+            result = await LaunchWithAsync(filePlan);
         }
 
         if (result.Outcome == StartOutcome.Running)
@@ -137,17 +123,22 @@ internal sealed class PostmasterStarter(
 
         return result;
 
-        async Task<FilePlan> BuildPlanAsync()
-        {
-            var files = await planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken);
-            return plan.SkipsRecoveryCommands
-                ? files with
-                {
-                    Parameters = files.Parameters.WithoutRecoveryCommands(),
-                }
-                : files;
-        }
+        Task<StartResult> LaunchWithAsync(FilePlan files) =>
+            LaunchAsync(files, plan.Timelines, spawnDeadline, readyDeadline, killCount, cancellationToken);
+
+        async Task<FilePlan> BuildPlanAsync() =>
+            AdaptToStart(
+                await planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken),
+                plan
+            );
     }
+
+    private static FilePlan AdaptToStart(FilePlan files, StartPlan plan) =>
+        files with
+        {
+            Parameters = plan.SkipsRecoveryCommands ? files.Parameters.WithoutRecoveryCommands() : files.Parameters,
+            IsNewCluster = plan.Timelines.IsNewCluster,
+        };
 
     /// <summary>
     /// Returns why a server must not be started from the data directory, or null if the start is safe.

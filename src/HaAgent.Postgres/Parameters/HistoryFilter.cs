@@ -1,6 +1,8 @@
 namespace HaAgent.Postgres.Parameters;
 
-/// <summary>A prefix for <c>restore_command</c> that makes PostgreSQL use only the history files in <c>pg_wal</c>.</summary>
+/// <summary>
+/// A prefix for <c>restore_command</c> that makes PostgreSQL use only the history files in <c>pg_wal</c>.
+/// </summary>
 /// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
 internal static class HistoryFilter
 {

@@ -122,7 +122,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     {
         var binary = await context.Binary.GetInfoAsync(cancellationToken);
         catalog ??= await catalogs.GetForInstalledBinaryAsync(cancellationToken);
-        return await planner.BuildPlanAsync(binary, catalog, plan.IsPrimary, source, cancellationToken);
+        var files = await planner.BuildPlanAsync(binary, catalog, plan.IsPrimary, source, cancellationToken);
+        return files with { IsNewCluster = plan.IsNewCluster };
     }
 
     private void LogIfNothingToReload(bool isReloadPending)

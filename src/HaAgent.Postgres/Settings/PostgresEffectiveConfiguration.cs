@@ -17,15 +17,10 @@ namespace HaAgent.Postgres.Settings;
 /// </remarks>
 public sealed class PostgresEffectiveConfiguration
 {
-    /// <summary>The <c>archive_command</c> of a suspended archive. It succeeds, so WAL does not fill the disk.</summary>
+    /// <summary>
+    /// The <c>archive_command</c> of a suspended archive. It succeeds, so WAL does not fill the disk.
+    /// </summary>
     internal const string SuspendedArchiveCommand = "true # haagent.suspend_archiving";
-
-    /// <summary>The source cluster may use the same timeline IDs, so its WAL must not be restored either.</summary>
-    private static readonly KeyValuePair<string, string>[] SuspendedRecoveryCommands =
-    [
-        new("restore_command", ""),
-        new("archive_cleanup_command", ""),
-    ];
 
     private static readonly string[] ReservedBaseBackupOptions =
     [
@@ -79,7 +74,6 @@ public sealed class PostgresEffectiveConfiguration
         var parameters = ReadParameters(merged["parameters"], warnings);
         var standby = ReadMap(standbyCluster);
         RecoveryConf = ExtractRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
-            .SetItems(IsArchivingSuspended ? SuspendedRecoveryCommands : [])
             .SetItems(
                 standby.Where(pair =>
                     pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }

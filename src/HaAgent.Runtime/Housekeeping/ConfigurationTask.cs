@@ -79,7 +79,10 @@ internal static class ConfigurationTask
                     wanted.Follow,
                     Force: view.State.Server.AppliedReloadCount != view.Settings.ReloadCount,
                     wanted.WasStarting
-                ),
+                )
+                {
+                    IsNewCluster = view.State.GetOwnTimelines().IsNewCluster,
+                },
                 wanted
             );
 

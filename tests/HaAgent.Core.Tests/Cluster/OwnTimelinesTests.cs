@@ -55,7 +55,7 @@ public class OwnTimelinesTests
         {
             At = view.At + TimeSpan.FromSeconds(6),
             Postgres = view.Postgres with { Sql = view.Sql()! with { Timeline = new(timeline) } },
-            State = view.State with { Dcs = view.State.Dcs with { Last = view.Cluster } },
+            State = view.State with { Dcs = view.State.Dcs with { Last = view.Cluster, RegisteredSince = view.At } },
         };
 
         var finding = Assert.Single(NodeProblem.Find(view), found => found.Kind == FindingCatalog.ElectionBlocked);

@@ -11,7 +11,9 @@ internal static class ForeignTimeline
 
     public static readonly FaultKind Kind = new(Name, 3, Inject) { MinHits = 20 };
 
-    /// <summary>Archives a timeline that forks at the end of a server's WAL. The cluster archives from now on.</summary>
+    /// <summary>
+    /// Archives a timeline that forks at the end of a server's WAL. The cluster archives from now on.
+    /// </summary>
     public static void Archive(SimPostgresServer source)
     {
         var (environment, fork) = (source.Environment, source.Directory.Flushed);
