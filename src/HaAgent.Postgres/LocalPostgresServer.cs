@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Guard.Linux;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -13,6 +14,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Doctor;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Lifecycle;
 using HaAgent.Postgres.Operations;
 using HaAgent.Postgres.Processes;
@@ -68,6 +70,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     private readonly DivergenceInspector _divergenceInspector;
     private readonly DataDirectoryManager _directoryManager;
     private readonly RemotePrimaryLocator _remotePrimaryLocator;
+    private readonly StandbyLeaderName _nameAtSource;
     private readonly DivergedWalSaver _divergedWalSaver;
 
     private LocalPostgresServer(ServerContext context)
@@ -77,6 +80,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _monitor = new ServerMonitor(context);
         _writeProbe = new WriteProbe(context, _monitor);
         var planner = new FilePlanner(context);
+        _nameAtSource = planner.NameAtSource;
         _starter = new PostmasterStarter(context, _monitor, _catalogs, planner);
         _applier = new ConfigurationApplier(context, _catalogs, planner);
         _syncStandbyNamesUpdater = new SyncStandbyNamesUpdater(context, _monitor);
@@ -88,7 +92,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _bootstrapper = new ClusterBootstrapper(
             context,
             _directoryManager,
-            new CustomBootstrap(context, _directoryManager, planner, _catalogs)
+            new CustomBootstrap(context, _directoryManager, planner, _catalogs, ProtectSourceArchiveAsync)
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog);
@@ -125,6 +129,12 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         add => _context.Readings.Changed += value;
         remove => _context.Readings.Changed -= value;
     }
+
+    /// <summary>
+    /// Raised on a pool thread before a new cluster starts from a backup whose archive it must not use. The handler
+    /// must pass <c>haagent.suspend_archiving</c> to <see cref="Configure"/> before it returns.
+    /// </summary>
+    public event Action? SourceArchiveDetected;
 
     /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
     public PostgresDoctor Doctor => new(_context);
@@ -224,6 +234,14 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     ) =>
         RunJobAsync(async () =>
         {
+            // The operator has restored a backup by hand, and not as a replica.
+            var isRestored =
+                Latest.Directory is DataDirectory.Initialized { HasBackupLabel: true, HasStandbySignal: false };
+            if (isRestored && plan is { Timelines.IsNewCluster: true, Follow: null })
+            {
+                await ProtectSourceArchiveAsync(cancellationToken);
+            }
+
             if (!plan.AsPrimary)
             {
                 await _archiver.TakeOverAsync();
@@ -447,6 +465,22 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) =>
         Task.Run(() => _walChunks.AppendAsync(chunk, cancellationToken), cancellationToken);
 
+    public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.Run(
+            () => _nameAtSource.RefreshAsync(WalSource.FromUpstream(source)!, cancellationToken),
+            cancellationToken
+        );
+
+    public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(_context, "restoring the timeline history", logOnlyFailure: true, async () =>
+        {
+            await Task.Run(
+                () => new ArchivedTimelines(_context).RestoreAsync(own, cancellationToken),
+                cancellationToken
+            );
+            return null;
+        });
+
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         Task.Run(() => TimelineHistory.ReadFile(_context.DataDirectory, timeline), cancellationToken);
 
@@ -482,6 +516,14 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         finally
         {
             _monitor.RequestFreshPoll();
+        }
+    }
+
+    private async Task ProtectSourceArchiveAsync(CancellationToken cancellationToken)
+    {
+        if (!_context.Options.ReplacesSource && await new SourceArchiveCheck(_context).IsSharedAsync(cancellationToken))
+        {
+            SourceArchiveDetected?.Invoke();
         }
     }
 }

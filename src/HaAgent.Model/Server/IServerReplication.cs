@@ -13,6 +13,12 @@ public interface IServerReplication : IServerProbe
     Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Queries the source of a standby cluster to choose the standby leader's <c>application_name</c>.
+    /// </summary>
+    /// <returns>Whether the name has changed. It takes effect at the next <see cref="ApplyAsync"/>.</returns>
+    Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken);
+
+    /// <summary>
     /// Sets <c>synchronous_standby_names</c> on the running server and waits until the value is in effect. The value
     /// overrides the operator's setting and is kept when the server restarts as primary. Once synchronous mode is off,
     /// <see cref="ApplyAsync"/> restores the operator's setting.
@@ -64,7 +70,11 @@ public interface IServerReplication : IServerProbe
 /// <param name="SkipsSql">
 /// Whether the server is starting up or refuses the login. If so, it is signaled to reload but is not queried.
 /// </param>
-public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool SkipsSql = false);
+public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool SkipsSql = false)
+{
+    /// <inheritdoc cref="Cluster.OwnTimelines.IsNewCluster"/>
+    public bool IsNewCluster { get; init; }
+}
 
 /// <summary>The result of applying a configuration.</summary>
 /// <param name="Reloaded">Whether the server was signaled to reload.</param>

@@ -45,6 +45,7 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
 
     /// <summary>Whether the last rewind or removal of the data was postponed because WAL could not be saved.</summary>
     public bool IsWalSaveBlocked { get; init; }
+
     /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
     public FileDrift Drift { get; init; }
 

@@ -24,6 +24,12 @@ internal sealed record FilePlan(
 {
     public bool IsStandbyLeader => Source?.Remote is not null;
 
+    /// <summary>The <c>application_name</c> of a standby leader; null for any other member.</summary>
+    public string? NameAtSource { get; init; }
+
+    /// <inheritdoc cref="Model.Cluster.OwnTimelines.IsNewCluster"/>
+    public bool IsNewCluster { get; init; }
+
     /// <summary>The options of a <see cref="StartFallback"/>; empty for a start with the configured values.</summary>
     public string[] FallbackArguments { get; init; } = [];
 }
@@ -135,6 +141,18 @@ internal sealed class ServerFiles(
         syncStandbyNames.AddSlotsTo(parameters, warn);
         var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, previousPasswords, warn);
         var include = PrepareBaseFile(configuration, warn);
+
+        if (configuration.IsArchivingSuspended && ReadIncluded(include, "archive_library") is not null)
+        {
+            parameters["archive_library"] = "";
+        }
+
+        // A standby cluster follows the timelines of its source, of which its DCS has no record.
+        if (recovery is not null && !configuration.IsStandbyCluster)
+        {
+            RestrictArchiveAccess(plan, recovery, include);
+        }
+
         if (options.ConfigDirectory != options.DataDirectory || IncludeSetsDataDirectory(include))
         {
             // Tools such as pg_rewind and Debian's pg_lsclusters read the data directory from this file.
@@ -149,7 +167,7 @@ internal sealed class ServerFiles(
         changed |= !plan.KeepsHba && WriteLines(managedHbaPath, hbaLines);
         changed |= WriteLines(managedIdentPath, identLines);
         changed |= WriteLines(managedHostsPath, hostsLines);
-        return changed | RemoveRecoverySettingsFromAutoConf();
+        return changed | RemoveOverridesFromAutoConf(configuration);
     }
 
     /// <summary>Returns whether the operator's included file sets <c>data_directory</c>.</summary>
@@ -162,8 +180,32 @@ internal sealed class ServerFiles(
     /// from a manual copy of the data directory would use the original directory.
     /// </para>
     /// </remarks>
-    private bool IncludeSetsDataDirectory(string include) =>
-        ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
+    private bool IncludeSetsDataDirectory(string include) => ReadIncluded(include, "data_directory") is not null;
+
+    private void RestrictArchiveAccess(FilePlan plan, SortedDictionary<string, string> recovery, string include)
+    {
+        if (plan.Configuration.IsArchivingSuspended)
+        {
+            recovery["archive_cleanup_command"] = "";
+
+            // A copy needs the source's WAL until its first promotion. After that, both may use the same timeline IDs.
+            if (!plan.IsNewCluster)
+            {
+                recovery["restore_command"] = "";
+            }
+        }
+
+        if (
+            (recovery.GetValueOrDefault("restore_command") ?? ReadIncluded(include, "restore_command"))
+            is [_, ..] command
+        )
+        {
+            recovery["restore_command"] = HistoryFilter.Add(command);
+        }
+    }
+
+    private string? ReadIncluded(string include, string parameter) =>
+        ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective(parameter)?.Value;
 
     private SortedDictionary<string, string> BuildRecoverySettings(
         FilePlan plan,
@@ -175,7 +217,7 @@ internal sealed class ServerFiles(
         var credentials = plan.Configuration.ReplicationUser;
         if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } connectionOptions)
         {
-            connectionOptions["application_name"] = options.Name;
+            connectionOptions["application_name"] = plan.NameAtSource ?? options.Name;
             if (credentials.Password is not null)
             {
                 WritePassFile(
@@ -299,14 +341,18 @@ internal sealed class ServerFiles(
 
     /// <summary>
     /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of
-    /// upstream server.
+    /// upstream server. Also removes the settings that would override a suspension of archiving.
     /// </summary>
-    private bool RemoveRecoverySettingsFromAutoConf()
+    private bool RemoveOverridesFromAutoConf(PostgresEffectiveConfiguration configuration)
     {
         var path = PostgresConfFile.GetAutoConfPath(options.DataDirectory);
         return File.Exists(path)
-            && PostgresConfFile.RemoveRecoverySettings(File.ReadAllText(path)) is { } cleaned
+            && PostgresConfFile.RemoveSettings(File.ReadAllText(path), IsOverride) is { } cleaned
             && WriteIfDifferent(path, cleaned);
+
+        bool IsOverride(string name) =>
+            RecoveryParameters.Contains(name)
+            || (configuration.IsArchivingSuspended && name is "archive_command" or "archive_library");
     }
 
     private bool WriteIfDifferent(string path, string content, string? modeTemplate = null) =>

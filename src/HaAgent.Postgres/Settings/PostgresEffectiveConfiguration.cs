@@ -17,6 +17,11 @@ namespace HaAgent.Postgres.Settings;
 /// </remarks>
 public sealed class PostgresEffectiveConfiguration
 {
+    /// <summary>
+    /// The <c>archive_command</c> of a suspended archive. It succeeds, so WAL does not fill the disk.
+    /// </summary>
+    internal const string SuspendedArchiveCommand = "true # haagent.suspend_archiving";
+
     private static readonly string[] ReservedBaseBackupOptions =
     [
         "pgdata",
@@ -53,13 +58,14 @@ public sealed class PostgresEffectiveConfiguration
     private PostgresEffectiveConfiguration(
         PostgresOptions local,
         JsonObject merged,
-        SyncSettings sync,
-        bool hasLogicalSlots,
-        JsonObject? standbyCluster,
+        JsonObject dynamicConfig,
         UpgradedPrograms programs
     )
     {
-        HasLogicalSlots = hasLogicalSlots;
+        var (sync, standbyCluster) = (SyncSettings.Read(dynamicConfig), StandbyCluster.FindSection(dynamicConfig));
+        HasLogicalSlots = PermanentSlot.HasLogicalSlots(dynamicConfig);
+        IsArchivingSuspended = ArchiveSchema.IsSuspended.ReadOrDefault(dynamicConfig);
+        IsStandbyCluster = standbyCluster is not null;
         (IsSynchronous, ManagesStandbySlots) = (sync.IsOn, sync.ManagesStandbySlots && standbyCluster is null);
         var warnings = new List<string>();
         Local = local;
@@ -147,6 +153,12 @@ public sealed class PostgresEffectiveConfiguration
     /// </summary>
     internal bool IsSynchronous { get; }
 
+    /// <inheritdoc cref="ArchiveSchema.IsSuspended"/>
+    internal bool IsArchivingSuspended { get; }
+
+    /// <summary>Whether <c>standby_cluster</c> is set.</summary>
+    internal bool IsStandbyCluster { get; }
+
     /// <inheritdoc cref="SyncSettings.ManagesStandbySlots"/>
     internal bool ManagesStandbySlots { get; }
 
@@ -213,9 +225,7 @@ public sealed class PostgresEffectiveConfiguration
         return new PostgresEffectiveConfiguration(
             local,
             EffectivePostgresql.Merge(dynamicConfig, local.Section),
-            SyncSettings.Read(dynamicConfig),
-            PermanentSlot.HasLogicalSlots(dynamicConfig),
-            StandbyCluster.FindSection(dynamicConfig),
+            dynamicConfig,
             previous?._programs ?? new(local)
         );
     }
@@ -247,7 +257,9 @@ public sealed class PostgresEffectiveConfiguration
             result = result.SetItem("hot_standby_feedback", "on");
         }
 
-        return result;
+        return IsArchivingSuspended
+            ? result.SetItem("archive_command", SuspendedArchiveCommand).Remove("archive_library")
+            : result;
     }
 
     /// <summary>Returns whether <c>postgresql.parameters</c> has a parameter from the DCS, not a local one.</summary>

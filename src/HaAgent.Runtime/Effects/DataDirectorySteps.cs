@@ -1,5 +1,6 @@
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -7,7 +8,12 @@ namespace HaAgent.Runtime.Effects;
 
 /// <summary>Implements the jobs that create, start, repair or discard a data directory.</summary>
 /// <remarks>Every step is safe to repeat.</remarks>
-internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle server, PhaseReporter setPhase)
+internal sealed class DataDirectorySteps(
+    IServerData data,
+    IServerLifecycle server,
+    Func<OwnTimelines> getTimelines,
+    PhaseReporter setPhase
+)
 {
     public const string PermissionDeniedMessage = "not permitted: no other running primary of this cluster is known";
 
@@ -81,6 +87,7 @@ internal sealed class DataDirectorySteps(IServerData data, IServerLifecycle serv
         CancellationToken cancellationToken
     )
     {
+        plan = plan with { Timelines = getTimelines() };
         var started = await server.StartAsync(plan, deadline, timeout, cancellationToken);
         return new JobResult.Started(started.Outcome, started.Detail);
     }

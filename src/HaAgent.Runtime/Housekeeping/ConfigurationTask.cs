@@ -150,7 +150,10 @@ internal static class ConfigurationTask
                 wanted.Follow,
                 Force: view.State.Server.AppliedReloadCount != view.Settings.ReloadCount,
                 wanted.WasWithoutSql
-            ),
+            )
+            {
+                IsNewCluster = view.State.GetOwnTimelines().IsNewCluster,
+            },
             wanted
         );
 

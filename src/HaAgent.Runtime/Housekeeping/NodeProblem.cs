@@ -15,6 +15,7 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.FindingCatalog;
 
@@ -112,6 +113,16 @@ internal static class NodeProblem
             yield return DcsUnreachable
                 .Critical(cause, null, "Check the DCS and the network.", commands.Doctor())
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
+        }
+
+        if (view.Settings.IsArchivingSuspended)
+        {
+            yield return ArchiveSuspended.Warning(
+                "WAL is not archived, because this cluster was created from a backup and has its source's archive",
+                evidence: null,
+                "Configure another archive, or make sure that the source is gone. Then resume archiving and take a backup.",
+                commands.SetSetting(ArchiveSchema.IsSuspended.Path, "false")
+            );
         }
 
         // The files cannot be archived while a cutover keeps all servers stopped.
@@ -271,8 +282,24 @@ internal static class NodeProblem
                 ?? Eligibility.CheckQuorum(view);
         }
 
+        // The usual advice is a failover to this member, which could replace the cluster's data with another's.
+        if (obstacle is not null && IsOnUnrecordedTimeline(view))
+        {
+            return ElectionBlocked.Critical(
+                $"the server is on timeline {view.Timeline()}, which no leader of this cluster has recorded",
+                evidence: null,
+                "It may have replayed the WAL of another cluster. Prefer another member, or check this one's data first.",
+                new AdviceCommands(view.Scope, view.Self).List()
+            );
+        }
+
         return obstacle is { } reason ? Report(view, ElectionBlocked, reason, view.Self) : null;
     }
+
+    private static bool IsOnUnrecordedTimeline(NodeView view) =>
+        view.Settings.Standby is null
+        && view.State.GetOwnTimelines() is { IsNewCluster: false, Cluster: { } cluster } own
+        && view.Timeline() > Timeline.Max(own.Newest, cluster.HighestTimeline);
 
     /// <summary>
     /// Returns whether a repair has failed since the server last stopped. Earlier failures are ignored, because they
