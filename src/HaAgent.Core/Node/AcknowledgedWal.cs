@@ -32,7 +32,9 @@ internal static class AcknowledgedWal
 
         // The winner of an election rewrites /sync before its promotion. Its voters can include the former primary,
         // whose last commits were never acknowledged.
-        var awaitsPromotion = sql.InRecovery && cluster.Leader is not null && !view.IsLeaderRunningPrimary();
+        var lastLeader = (cluster.Leader is null ? view.State.Dcs.LastWithLeader : cluster)?.LeaderMember;
+        var isFromPrimary = lastLeader is { HasPrimaryRole: true } && lastLeader.Name == sync.Leader;
+        var awaitsPromotion = sql.InRecovery && !isFromPrimary;
         if (awaitsPromotion || cluster.HighestTimeline > sql.Timeline)
         {
             return recorded;
