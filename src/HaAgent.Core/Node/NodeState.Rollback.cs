@@ -29,8 +29,8 @@ public sealed partial record NodeState
         var generation = cluster.Operations.Hold?.Generation ?? cluster.Operations.Generation?.Number;
         var timeline = generation > Data.Record.Generation ? Timeline.Unknown : Data.Record.ClusterTimeline;
 
-        // An agent starts with the configuration that it saved last. In a standby cluster, an older one must not replace
-        // that, because it may be from before the demotion.
+        // An agent starts with the configuration that it saved last. In a standby cluster, an older one must not
+        // replace that, because it may be from before the demotion.
         var configInUse = settings.Standby is null ? DcsVersion.Absent : Data.Record.StandbyConfigVersion;
         var rollback = Dcs.Last is { } last
             ? DcsRollback.Detect(last, cluster, at)

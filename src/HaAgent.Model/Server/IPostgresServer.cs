@@ -42,8 +42,8 @@ public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Rem
     public bool HasAddress => ConnUrl.Length > 0;
 
     /// <summary>
-    /// Whether the server is a replica that only supplies missing WAL. No replication slot is used, because that replica
-    /// may have none for this member.
+    /// Whether the server is a replica that only supplies missing WAL. No replication slot is used, because that
+    /// replica may have none for this member.
     /// </summary>
     public bool IsTemporary { get; init; }
 }

@@ -49,8 +49,8 @@ public sealed record NodeRecord
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// The last version of <c>/config</c> that had <c>standby_cluster</c>; absent if the cluster has never been a standby
-    /// cluster, or has been promoted since.
+    /// The last version of <c>/config</c> that had <c>standby_cluster</c>; absent if the cluster has never been a
+    /// standby cluster, or has been promoted since.
     /// </summary>
     public DcsVersion StandbyConfigVersion { get; init; }
 

@@ -156,12 +156,7 @@ internal sealed class JobRunner(
             case JobSpec.BaseBackup backup:
                 return await Data.BaseBackupAsync(backup, cancellationToken);
             case JobSpec.StartPrimary start:
-                var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.SyncStandbyNames);
-
-                // If the guard cannot be armed, report DeadlinePassed, which does not count as a failed start.
-                return TryArmGuard(spec)
-                    ? await Data.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
-                    : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
+                return await StartPrimaryAsync(start, cancellationToken);
             case JobSpec.StartReplica start:
                 return await Data.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
             case JobSpec.ReplayWal replay:
@@ -204,6 +199,16 @@ internal sealed class JobRunner(
             default:
                 throw new UnreachableException();
         }
+    }
+
+    private async Task<JobResult> StartPrimaryAsync(JobSpec.StartPrimary start, CancellationToken cancellationToken)
+    {
+        var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.SyncStandbyNames);
+
+        // If the guard cannot be armed, report DeadlinePassed, which does not count as a failed start.
+        return TryArmGuard(start)
+            ? await Data.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
+            : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
     }
 
     /// <summary>

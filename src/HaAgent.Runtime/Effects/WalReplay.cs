@@ -5,7 +5,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Runtime.Effects;
 
 /// <summary>Implements <see cref="JobSpec.ReplayWal"/>.</summary>
-/// <remarks>The job has no timeout of its own. The rules cancel it, and fence a server that makes no progress.</remarks>
+/// <remarks>The job has no timeout. The rules cancel it, and fence a server that makes no progress.</remarks>
 internal sealed class WalReplay(IServerReplication postgres, TimeProvider clock)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);

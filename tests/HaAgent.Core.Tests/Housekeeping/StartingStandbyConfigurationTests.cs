@@ -43,8 +43,14 @@ public class StartingStandbyConfigurationTests
         );
 
     [Fact]
-    public void AppliesAgain_WhenLeaderChanges() =>
-        Assert.Equal("c", GetDueTask(WithConfigurationApplied(Starting()).WithLeader("c"))?.Plan.Follow?.Name.Value);
+    public void AppliesAgain_WhenNewLeaderHasReplayedItsWal()
+    {
+        var given = WithConfigurationApplied(Starting()).WithLeader("c");
+        Assert.Null(GetDueTask(given));
+
+        given.WithCluster(c => c with { Timelines = c.Timelines with { Highest = new(2) } });
+        Assert.Equal("c", GetDueTask(given)?.Plan.Follow?.Name.Value);
+    }
 
     [Fact]
     public void AppliesAgain_WhenServerAcceptsConnections()

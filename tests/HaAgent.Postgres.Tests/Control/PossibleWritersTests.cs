@@ -26,15 +26,20 @@ public class PossibleWritersTests
         await using var a = await TestServer.StartPrimaryAsync();
         using var client = new TcpClient("127.0.0.1", a.Options.Port);
         var pid = 0;
-        await Eventually.HoldsAsync("a backend waits for its client", TestServer.WaitTimeout, () =>
-        {
-            pid = ProcScan
-                .FindChildren(a.Pid)
-                .Find(child =>
-                    ProcScan.IsWaitingForEvents(child) && ProcScan.GetTitle(child) == ProcScan.GetTitle(a.Pid)
-                );
-            return pid != 0;
-        });
+        await Eventually.HoldsAsync(
+            "a backend waits for its client",
+            TestServer.WaitTimeout,
+            () =>
+            {
+                pid = ProcScan
+                    .FindChildren(a.Pid)
+                    .Find(child =>
+                        ProcScan.IsWaitingForEvents(child) && ProcScan.GetTitle(child) == ProcScan.GetTitle(a.Pid)
+                    );
+                return pid != 0;
+            },
+            TestServer.Cancellation
+        );
 
         await AssertWaitsForAsync(a, pid);
     }
@@ -49,8 +54,11 @@ public class PossibleWritersTests
             configuration["postgresql"]!["parameters"]!["update_process_title"] = false;
         });
         await using var b = await a.StartReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.WaitTimeout, async () =>
-            (await a.ProbeAsync()).WalSenders is [{ CanAcknowledge: true }]
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.WaitTimeout,
+            async () => (await a.ProbeAsync()).WalSenders is [{ CanAcknowledge: true }],
+            TestServer.Cancellation
         );
         var archiver = ProcScan
             .FindChildren(a.Pid)
