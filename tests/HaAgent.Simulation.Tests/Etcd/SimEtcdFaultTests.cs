@@ -57,7 +57,7 @@ public sealed class SimEtcdFaultTests
 
     /// <summary>Each renewal takes two round trips: one keepalive, and one read that also returns all keys.</summary>
     [Fact]
-    public void SendsOnlyRenewals_WhenLeaderIsIdle() =>
+    public void SendsOnlyRenewalsAndMemberListReads_WhenLeaderIsIdle() =>
         RunWithClient(async dcs =>
         {
             await dcs.AcquireAsync(null, _fixture.Deadline, SimEtcdFixture.TestCancellation);
@@ -73,7 +73,8 @@ public sealed class SimEtcdFaultTests
                 );
             }
 
-            Assert.Equal(20, dcs.RoundTrips.Count - before);
+            const int MemberListReads = 5; // one after every second renewal
+            Assert.Equal(20 + MemberListReads, dcs.RoundTrips.Count - before);
             Assert.IsType<DcsReading.Available>(dcs.Latest);
         });
 
