@@ -230,7 +230,13 @@ internal static class WriteFaultRules
     private static Fence? RestartIfHung(NodeView view)
     {
         // Fencing cancels the job. Any other job may have done hours of work, or stops the server anyway.
-        var mayCancelJob = view.Job?.Spec is null or JobSpec.StartPrimary or JobSpec.StartReplica or JobSpec.Promote;
+        var mayCancelJob =
+            view.Job?.Spec
+            is null
+                or JobSpec.StartPrimary
+                or JobSpec.StartReplica
+                or JobSpec.ReplayWal
+                or JobSpec.Promote;
 
         // During its restart, a member with less WAL could win the election.
         var isCandidate = view.IsReplica() && view.IsLeaderless() && !view.IsLeaderlessForTtl();
