@@ -264,11 +264,14 @@ internal static class NodeViewExtensions
     /// <summary>
     /// Returns the server that this replica should stream from, or null if the replica should not stream.
     /// </summary>
+    public static Upstream? GetUpstream(this NodeView view) =>
+        view.ChooseUpstream() is { } upstream ? upstream with { MayHaveDiverged = view.MayConfirmMissingWal() } : null;
+
     /// <remarks>
     /// After a collision of timeline IDs the replica must not stream, because the leader's WAL would overwrite the
     /// records that show the divergence.
     /// </remarks>
-    public static Upstream? GetUpstream(this NodeView view)
+    private static Upstream? ChooseUpstream(this NodeView view)
     {
         var tags = view.Settings.Tags;
         if (tags.NoStream || view.HasTimelineCollision() || view.Cluster is not { } cluster)
@@ -293,6 +296,25 @@ internal static class NodeViewExtensions
 
         // Streaming begins at the start of a segment, so damaged WAL of the leader would overwrite intact local WAL.
         return view.GetCatchUpSource(cluster) ?? (view.IsLeaderStillReplaying() ? null : view.GetLeaderUpstream());
+    }
+
+    /// <summary>Returns whether this server could confirm synchronous commits that it has never received.</summary>
+    /// <remarks>
+    /// A standby that connects reports the end of its own WAL as flushed, without a timeline. If it has diverged, the
+    /// primary takes that as the confirmation of all commits up to the same LSN on the new timeline.
+    /// </remarks>
+    public static bool MayConfirmMissingWal(this NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || view.Settings.Standby is not null)
+        {
+            return false;
+        }
+
+        var highest = view.State.Data.Record.HighestPosition;
+        var isPastSwitchPoint = (view.Cluster?.History ?? []).Any(line =>
+            line.ParentTimeline == highest.Timeline && line.SwitchPoint < highest.Lsn
+        );
+        return view.HasDiverged() || view.State.Divergence.MayHaveUnreplicatedWal || isPastSwitchPoint;
     }
 
     /// <summary>

@@ -46,4 +46,10 @@ public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Rem
     /// replica may have none for this member.
     /// </summary>
     public bool IsTemporary { get; init; }
+
+    /// <summary>
+    /// Whether the local server may have WAL that this server lacks. It then connects under an
+    /// <c>application_name</c> that is never in <c>synchronous_standby_names</c>.
+    /// </summary>
+    public bool MayHaveDiverged { get; init; }
 }

@@ -24,8 +24,8 @@ internal sealed record FilePlan(
 {
     public bool IsStandbyLeader => Source?.Remote is not null;
 
-    /// <summary>The <c>application_name</c> of a standby leader; null for any other member.</summary>
-    public string? NameAtSource { get; init; }
+    /// <summary>The <c>application_name</c> for streaming; null for the member's name.</summary>
+    public string? ApplicationName { get; init; }
 
     /// <inheritdoc cref="Model.Cluster.OwnTimelines.IsNewCluster"/>
     public bool IsNewCluster { get; init; }
@@ -217,7 +217,7 @@ internal sealed class ServerFiles(
         var credentials = plan.Configuration.ReplicationUser;
         if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } connectionOptions)
         {
-            connectionOptions["application_name"] = plan.NameAtSource ?? options.Name;
+            connectionOptions["application_name"] = plan.ApplicationName ?? options.Name;
             if (credentials.Password is not null)
             {
                 WritePassFile(

@@ -133,12 +133,16 @@ internal static class UnixFileSystem
     /// </summary>
     public static void LinkOrCopy(string source, string target, bool mayLink = true)
     {
+        if (mayLink && TryLink(source, target))
+        {
+            return;
+        }
+
         var temporary = Path.Combine(Path.GetDirectoryName(target)!, "incomplete");
         File.Delete(temporary);
-        if (!mayLink || Libc.link(source, temporary) != 0)
+        File.Copy(source, temporary);
+        using (var copy = File.OpenHandle(temporary))
         {
-            File.Copy(source, temporary);
-            using var copy = File.OpenHandle(temporary);
             RandomAccess.FlushToDisk(copy);
         }
 

@@ -21,6 +21,9 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
     /// <inheritdoc cref="Upstream.IsTemporary"/>
     private bool IsTemporary { get; init; }
 
+    /// <inheritdoc cref="Upstream.MayHaveDiverged"/>
+    public bool MayHaveDiverged { get; private init; }
+
     /// <summary>Parses the upstream's addresses. Returns null if <paramref name="upstream"/> is null.</summary>
     /// <exception cref="FormatException">The upstream's <c>conn_url</c> is invalid.</exception>
     public static WalSource? FromUpstream(Upstream? upstream) =>
@@ -29,6 +32,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
             : new WalSource([.. GetUrls(upstream).Select(url => ParseAddress(upstream, url))], upstream.Remote)
             {
                 IsTemporary = upstream.IsTemporary,
+                MayHaveDiverged = upstream.MayHaveDiverged,
             };
 
     /// <summary>Returns the URL of a member, or one URL for each host of a remote cluster.</summary>

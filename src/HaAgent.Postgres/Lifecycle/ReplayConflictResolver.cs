@@ -1,4 +1,5 @@
 using HaAgent.Model.Server;
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
@@ -16,6 +17,8 @@ internal sealed class ReplayConflictResolver(ServerContext context, ServerMonito
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stopping = new();
+
+    private static ReadOnlySpan<byte> NoDelay => "\nrecovery_min_apply_delay = '0'\n"u8;
 
     /// <summary>Runs in the background until recovery has ended or the server has exited.</summary>
     public void Start() => _ = RunAsync(context.Postmaster.Exited, _stopping.Token);
@@ -68,7 +71,13 @@ internal sealed class ReplayConflictResolver(ServerContext context, ServerMonito
 
             // This file overrides all others, and the agent removes its recovery settings whenever it writes those.
             var path = PostgresConfFile.GetAutoConfPath(context.DataDirectory);
-            await File.AppendAllTextAsync(path, "\nrecovery_min_apply_delay = '0'\n", cancellationToken);
+            await File.AppendAllTextAsync(path, "", cancellationToken); // The file is optional.
+            var content = await File.ReadAllBytesAsync(path, cancellationToken);
+            if (!content.EndsWith(NoDelay))
+            {
+                AtomicFile.Replace(path, [.. content, .. NoDelay]);
+            }
+
             return await context.PgCtl.ReloadAsync() ? null : "PostgreSQL is not running";
 
             Task<List<object?[]>> QueryAsync(string query) =>

@@ -65,7 +65,14 @@ internal sealed class FilePlanner(ServerContext context)
             source
         )
         {
-            NameAtSource = source?.Remote is null ? null : await NameAtSource.GetAsync(source, cancellationToken),
+            ApplicationName = source switch
+            {
+                { Remote: not null } => await NameAtSource.GetAsync(source, cancellationToken),
+
+                // No member's name contains a slash. The marker comes first, because PostgreSQL truncates long names.
+                { MayHaveDiverged: true } => $"unverified/{context.Options.Name}",
+                _ => null,
+            },
         };
     }
 

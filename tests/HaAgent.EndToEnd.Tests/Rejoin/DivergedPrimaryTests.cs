@@ -88,6 +88,43 @@ public class DivergedPrimaryTests : ClusterTestBase
         Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
     }
 
+    /// <summary>The former primary's WAL ends after that of the new commit, but on the old timeline.</summary>
+    [Fact]
+    public async Task DivergedStandbyConfirmsNoCommit()
+    {
+        var oldPrimary = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                UseWitness = false,
+                DcsOverrides = new()
+                {
+                    ["synchronous_mode"] = true,
+                    ["synchronous_mode_strict"] = true,
+                    ["postgresql"] = new JsonObject { ["use_pg_rewind"] = false },
+                },
+            }
+        );
+        await WaitForSyncStandbysAsync(1);
+        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
+        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
+        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost AS SELECT generate_series(1, 50000)");
+
+        _ = successor.QueryAsync("CREATE TABLE unconfirmed ()", timeout: TimeSpan.Zero);
+        await Eventually.HoldsAsync("the commit waits for a standby", ShortTimeout, IsCommitWaitingAsync);
+        oldPrimary.Start();
+        await Eventually.HoldsAsync("the former primary has tried to stream", LongTimeout, () =>
+            CountLogLines(oldPrimary, "End of WAL reached on timeline") >= 2
+        );
+
+        Assert.True(await IsCommitWaitingAsync());
+
+        async Task<bool> IsCommitWaitingAsync() =>
+            await successor.QueryAsync(
+                "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query ~ 'unconfirmed'"
+            ) == "1";
+    }
+
     /// <summary>Leaves the former primary stopped, with a table <c>lost</c> that its successor lacks.</summary>
     private async Task<(TestNode OldPrimary, TestNode Successor)> FailOverAndDivergeAsync()
     {

@@ -175,8 +175,7 @@ internal static class RepairRules
     {
         var hasRepairSource = view.HasOtherLeader() || view.GetRemotePrimary() is { HasAddress: true };
 
-        // After a postponed rewind, the timelines are compared before any start. A diverged standby would report its
-        // own WAL as flushed, and so confirm synchronous commits that it has never received.
+        // After a postponed rewind, the timelines are compared first, so that the server is not started in vain.
         var awaitsComparison = view.IsBackingOff(view.State.Server.RewindPostponedAt) && HasConsistentControlFile(view);
         var mayHaveDiverged = view.HasDiverged() || awaitsComparison;
         if (!hasRepairSource || !mayHaveDiverged || !IsRepairAllowed(view))
@@ -384,9 +383,10 @@ internal static class RepairRules
 
         // Even if the settings allow no repair, the comparison decides whether the replica may serve reads. A streaming
         // replica may serve reads without a comparison, unless it has the leader's timeline ID, which could hide a
-        // divergence.
+        // divergence. The comparison is also the quickest way for a former primary to become a synchronous standby.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
+            || view.MayConfirmMissingWal()
             || view.Sql() is { InRecovery: true, IsStreaming: false };
     }
 
