@@ -235,8 +235,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         RunJobAsync(async () =>
         {
             // The operator has restored a backup by hand, and not as a replica.
-            var isRestored =
-                Latest.Directory is DataDirectory.Initialized { HasBackupLabel: true, HasStandbySignal: false };
+            var isRestored = Latest.Directory is DataDirectory.Initialized { HasBackupLabel: true };
             if (isRestored && plan is { Timelines.IsNewCluster: true, Follow: null })
             {
                 await ProtectSourceArchiveAsync(cancellationToken);

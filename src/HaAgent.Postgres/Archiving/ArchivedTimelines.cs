@@ -18,6 +18,9 @@ internal sealed class ArchivedTimelines(ServerContext context)
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a promotion waits for each file.</summary>
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
+
     private readonly string? _command = HistoryFilter.FindFilteredCommand(context.ReadConfFiles());
 
     private string WalDirectory => Path.Combine(context.DataDirectory, "pg_wal");
@@ -30,7 +33,10 @@ internal sealed class ArchivedTimelines(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        while (await FetchAsync(timeline, deadline, cancellationToken) is not null)
+        while (
+            await FetchAsync(timeline, Instant.Min(deadline, context.Now + SearchTimeout), cancellationToken)
+                is not null
+        )
         {
             timeline = new Timeline(timeline.Value + 1);
         }
@@ -129,6 +135,11 @@ internal sealed class ArchivedTimelines(ServerContext context)
         {
             var commands = new WalArchiveCommands(context);
             var result = await commands.RunAsync(_command, name, target, timeout, cancellationToken);
+            if (result.HasTimedOut)
+            {
+                context.Warn($"restore_command has timed out, so {name} is assumed not to be in the archive");
+            }
+
             return result.Succeeded && File.Exists(path) ? await File.ReadAllTextAsync(path, cancellationToken) : null;
         }
         finally

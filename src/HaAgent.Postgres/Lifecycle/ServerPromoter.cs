@@ -17,7 +17,6 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
     private const string TooLate = "the deadline for the promotion had passed";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MaxArchiveSearchTime = TimeSpan.FromSeconds(5);
 
     private bool _mayBeRequested;
 
@@ -56,7 +55,7 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
         }
 
         // An archive that hangs must leave enough time for the promotion.
-        var searchTime = TimeSpan.FromTicks(Math.Min(MaxArchiveSearchTime.Ticks, (deadline - context.Now).Ticks / 2));
+        var searchTime = (deadline - context.Now) / 2;
         next = await new ArchivedTimelines(context).FindUnusedAsync(next, context.Now + searchTime, cancellationToken);
         SkipUsedTimelines(control.Checkpoint.Timeline, next);
         var canUsePgCtl = context.PgCtl.CheckUsable("promote", server);
