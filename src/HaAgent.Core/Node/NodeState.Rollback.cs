@@ -260,7 +260,7 @@ public sealed partial record NodeState
         }
 
         var isFlushed = directory.State is ControlState.ShutDown or ControlState.ShutDownInRecovery;
-        data = data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown, view.At);
+        data = data.WithEndOfFiles(end).WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown, view.At);
         return isFlushed ? data.WithCleanShutdown(end) : data;
     }
 
@@ -447,6 +447,12 @@ public sealed partial record NodeState
         var hasLostCommits =
             record.Acknowledged.Timeline == facts.Local.Timeline
             && !AcknowledgedWal.IsIn(facts.LeaderHistory, record.Acknowledged);
-        return Data.WithRecord(record with { HasNewerHistory = record.HasNewerHistory || isNewer || hasLostCommits });
+        var mayHaveLostCommits = hasLostCommits || Dcs.Last?.Timelines.WasLeftByForce(facts.Local.Timeline) == true;
+        return Data.WithRecord(
+            record with
+            {
+                HasNewerHistory = record.HasNewerHistory || isNewer || mayHaveLostCommits,
+            }
+        );
     }
 }

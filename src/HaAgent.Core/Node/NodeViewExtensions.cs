@@ -346,7 +346,8 @@ internal static class NodeViewExtensions
             .OrderBy(member => member.Name.Value, StringComparer.Ordinal)
             .Select(member => new Upstream(member.Name, member.ConnUrl!) { IsTemporary = true })
             .ToList();
-        return sources.ElementAtOrDefault(catchUp.FailedAttempts % (sources.Count + 1));
+        var turns = catchUp.Leader.IsNone ? Math.Max(1, sources.Count) : sources.Count + 1;
+        return sources.ElementAtOrDefault(catchUp.FailedAttempts % turns);
     }
 
     /// <summary>Returns whether another member leads, and its member key shows a running primary.</summary>

@@ -32,6 +32,23 @@ public sealed record TimelineNumbers(
     public static readonly TimelineNumbers None = new(default, default, NodeName.None, default, DcsVersion.Absent);
 
     /// <summary>
+    /// The last timeline that the cluster has left by a manual failover to a member that was not known to have every
+    /// synchronous commit; unknown if there is none.
+    /// </summary>
+    public Timeline LeftByForce { get; init; }
+
+    /// <summary>Returns whether WAL after the switch point of this timeline may hold acknowledged commits.</summary>
+    public bool WasLeftByForce(Timeline timeline) => timeline.IsKnown && timeline == LeftByForce;
+
+    /// <summary>Returns the record with the reservation for a promotion from one timeline to another.</summary>
+    public TimelineNumbers Reserve(Timeline from, Timeline next, bool isForced)
+    {
+        // An earlier attempt to leave the same timeline has not led to a promotion.
+        var earlier = WasLeftByForce(from) ? Timeline.Unknown : LeftByForce;
+        return this with { Highest = next, LeftByForce = isForced ? from : earlier };
+    }
+
+    /// <summary>
     /// Returns whether this record describes the timeline that starts at the last line of <c>/history</c>. The result
     /// is false if a Patroni member was promoted after this record was written.
     /// </summary>

@@ -230,11 +230,12 @@ public abstract record SqlReading
         public NextWalRecord? NextRecord { get; init; }
 
         /// <summary>Whether a standby cannot replay the WAL that it has received, because the files are bad.</summary>
-        public bool HasDamagedWal => NextRecord is { IsValid: false } next && next.End < Received;
+        public bool HasDamagedWal => NextRecord is { IsValid: false } && !HasReplayedTo(Received);
 
         /// <summary>Returns whether a standby has replayed every complete WAL record before an LSN.</summary>
+        /// <remarks>A record with a damaged length looks incomplete, but no record spans the end of another.</remarks>
         public bool HasReplayedTo(Lsn lsn) =>
-            Replayed >= lsn || (NextRecord is { IsValid: false } next && next.End >= lsn);
+            Replayed >= lsn || (NextRecord is { IsValid: false } next && next.End >= lsn && !lsn.IsKnownRecordEnd);
 
         public ReplicationState ReplicationState { get; init; }
         public bool IsStreaming => ReplicationState == ReplicationState.Streaming;

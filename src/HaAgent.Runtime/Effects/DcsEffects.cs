@@ -151,7 +151,8 @@ internal sealed class DcsEffects(
         StartWrite("timelines", async () =>
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
-            var value = TimelineNumbersRecord.Write(stored with { Highest = next });
+            var isForced = view.State.Leadership.Origin == LockOrigin.ForcedFailover;
+            var value = TimelineNumbersRecord.Write(stored.Reserve(view.Timeline(), next, isForced));
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Timelines,
                 value,

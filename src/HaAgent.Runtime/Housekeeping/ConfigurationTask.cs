@@ -62,7 +62,8 @@ internal static class ConfigurationTask
         }
 
         var isUpstreamUnknown =
-            view.IsDcsUnavailable() || (view.IsLeaderless() && view.State.Server.AppliedConfiguration is null);
+            view.IsDcsUnavailable()
+            || (view.IsLeaderless() && view.State is { Server.AppliedConfiguration: null, CatchUp: null });
         return isUpstreamUnknown || RepairRules.MustCompareFirst(view) || PromotionDeadline.SkipsRecoveryCommands(view)
             ? null
             : ApplyIfChanged(

@@ -72,6 +72,9 @@ internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
             : new WalPosition(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
         var value = TimelineNumbersRecord.Write(
             new TimelineNumbers(highest, timeline, view.Self, parent, stored.Version)
+            {
+                LeftByForce = stored.LeftByForce,
+            }
         );
         return await dcs.WriteAsync(DcsRecord.Timelines, value, stored.Version, deadline, cancellationToken);
     }

@@ -1,4 +1,5 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Server;
@@ -230,6 +231,40 @@ public class DataEvidenceTests
 
         Assert.Equal(isNewer, node.RestartAgent(given => given).Record.HasNewerHistory);
         Assert.False(node.WithDirectory(d => d with { CopyId = "second" }).Record.HasNewerHistory);
+    }
+
+    [Theory]
+    [InlineData(0ul, false), InlineData(80ul, true)]
+    public void DivergedDataIsKept_WhenCommitsAfterTheSwitchPointWereAcknowledged(ulong bytes, bool isKept)
+    {
+        var facts = new DivergenceFacts
+        {
+            LeaderTimeline = new(2),
+            LeaderHistory = [new(new(1), new(StartLsn), "", null, null)],
+            Local = new(new(1), new(StartLsn + 160)),
+            LocalInRecovery = true,
+        };
+        var record = new NodeRecord { Acknowledged = new(new(1), new(StartLsn + bytes)) };
+        var state = Given.Replica().Build().State.With(new() { Record = record });
+        var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
+
+        state = StateAfter.Job(state, check, new JobResult.DivergenceChecked(facts));
+
+        Assert.Equal(isKept, state.Data.Record.HasNewerHistory);
+    }
+
+    [Theory]
+    [InlineData(0x3001270ul, true), InlineData(0x3002000ul, false)]
+    public void RecordThatSeemsIncompleteIsDamaged_UnlessReceivedWalEndsAtAPageBoundary(ulong received, bool isDamaged)
+    {
+        var sql = Given.Replica().Build().Sql()! with
+        {
+            Replayed = new(0x30000F8),
+            Received = new(received),
+            NextRecord = new(IsValid: false, new(0x3002000)),
+        };
+
+        Assert.Equal(isDamaged, sql.HasDamagedWal);
     }
 
     private static ReasonId? GetIneligibility(ObservedNode node) => Eligibility.CheckData(node.View)?.Id;

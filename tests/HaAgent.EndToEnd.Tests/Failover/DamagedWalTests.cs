@@ -42,6 +42,24 @@ public class DamagedWalTests : DataLossTestBase
         await TestCluster.WaitUntilCaughtUpAsync(successor, Cluster.Nodes.Except([leader, successor]), LongTimeout);
     }
 
+    /// <summary>After a restart, PostgreSQL no longer reports how much WAL it had received.</summary>
+    [Fact]
+    public async Task KeepsAcknowledgedRows_WhenDamagedStandbyIsRebooted()
+    {
+        var (leader, standby) = await StartClusterAsync(syncStandbys: 1);
+        await standby.QueryAsync("SELECT pg_wal_replay_pause()");
+        await DamageNewWalAsync(leader, standby, RecordByte);
+        await Cluster.WaitForCyclesAsync(3, LongTimeout);
+        await using var writer = await WriteRowsAsync(leader);
+
+        await leader.KillHostAsync();
+        await standby.KillHostAsync();
+        standby.Start();
+
+        await Cluster.WaitForLeaderAsync(standby, RecoveryTimeout);
+        await AssertNoRowsLostAsync(writer, standby);
+    }
+
     [Fact]
     public async Task KeepsIntactStandby_WhenOperatorPromotesTheDamagedOne()
     {

@@ -428,7 +428,18 @@ internal static class ElectionRules
             return LockOrigin.Election;
         }
 
-        return Eligibility.IsManualFailoverCandidate(view) ? LockOrigin.ManualFailover : LockOrigin.Switchover;
+        if (!Eligibility.IsManualFailoverCandidate(view))
+        {
+            return LockOrigin.Switchover;
+        }
+
+        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { Voters.IsEmpty: false } sync)
+        {
+            return LockOrigin.ManualFailover;
+        }
+
+        var hasEveryCommit = sync.Quorum == 0 && sync.Lists(view.Self) && !Eligibility.FindDataObstacles(view).Any();
+        return hasEveryCommit ? LockOrigin.ManualFailover : LockOrigin.ForcedFailover;
     }
 
     /// <summary>

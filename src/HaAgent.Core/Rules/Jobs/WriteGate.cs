@@ -67,9 +67,7 @@ internal static class WriteGate
     /// <returns>Null if the server may be promoted; otherwise what to do instead.</returns>
     public static Decision? CheckBeforePromotion(NodeView view)
     {
-        var origin = Eligibility.IsManualFailoverCandidate(view)
-            ? LockOrigin.ManualFailover
-            : view.State.Leadership.Origin;
+        var origin = IsManualFailover(view) ? LockOrigin.ManualFailover : view.State.Leadership.Origin;
         return origin switch
         {
             LockOrigin.ManualFailover => PollMembers(view, since: default)
@@ -124,7 +122,8 @@ internal static class WriteGate
     }
 
     private static bool IsManualFailover(NodeView view) =>
-        Eligibility.IsManualFailoverCandidate(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover;
+        Eligibility.IsManualFailoverCandidate(view)
+        || view.State.Leadership.Origin is LockOrigin.ManualFailover or LockOrigin.ForcedFailover;
 
     /// <summary>
     /// Returns whether the primary has just shut down cleanly for a restart. No other member can then have more WAL

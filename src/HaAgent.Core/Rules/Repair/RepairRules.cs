@@ -27,7 +27,7 @@ internal static class RepairRules
     [
         Rule.Automatic(
             "W02",
-            "Wait until the end of the local WAL has been read before checking for divergence.",
+            "Wait until the end of the local WAL has been read, to check for divergence or damage.",
             WaitForWalEnd
         ),
         Rule.Automatic(
@@ -112,13 +112,9 @@ internal static class RepairRules
 
     private static Decision? WaitForWalEnd(NodeView view)
     {
-        if (view.State.Divergence.State != RewindState.CheckDue || view.Directory() is not { WalEnd: null })
-        {
-            return null;
-        }
-
-        // The timeline of a crashed server is known only from its WAL files, so the divergence check needs them.
-        return new Wait(ReasonId.ReadingWalEnd);
+        // Only the WAL files show the timeline of a crashed server, and how much WAL a standby may have confirmed.
+        var isNeeded = view.State.Divergence.State == RewindState.CheckDue || view.Settings.Sync.IsOn;
+        return isNeeded && view.Directory() is { WalEnd: null } ? new Wait(ReasonId.ReadingWalEnd) : null;
     }
 
     private static Decision? WaitForLeaderCheckpoint(NodeView view)
@@ -343,7 +339,8 @@ internal static class RepairRules
         }
 
         var acknowledged = view.State.Data.Record.Acknowledged;
-        return acknowledged.Lsn.IsKnown && !AcknowledgedWal.IsIn(view.Cluster?.History ?? [], acknowledged);
+        return view.Cluster?.Timelines.WasLeftByForce(view.GetDirectoryTimeline()) == true
+            || (acknowledged.Lsn.IsKnown && !AcknowledgedWal.IsIn(view.Cluster?.History ?? [], acknowledged));
     }
 
     /// <summary>

@@ -29,6 +29,9 @@ public enum LockOrigin
     /// </summary>
     ManualFailover,
 
+    /// <summary>Like <see cref="ManualFailover"/>, but the node may lack synchronous commits.</summary>
+    ForcedFailover,
+
     /// <summary>This node has been the primary, or the standby leader, under this lock.</summary>
     Incumbent,
 }

@@ -38,6 +38,9 @@ public sealed record DataEvidence
     /// </summary>
     private WalPosition? VerifiedEnd { get; init; }
 
+    /// <summary>Where the WAL files ended before the server's last start; unknown if they were not read.</summary>
+    private WalPosition EndOfFiles { get; init; }
+
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 
     internal DataEvidence WithRecord(NodeRecord record) => this with { Record = record };
@@ -60,6 +63,7 @@ public sealed record DataEvidence
             : this with
             {
                 Damage = null,
+                EndOfFiles = default,
             };
         return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
@@ -79,9 +83,9 @@ public sealed record DataEvidence
     /// <summary>Compares the running server's WAL with the recorded position, and notes damaged WAL.</summary>
     internal DataEvidence WithProbe(SqlReading.Answered sql, Instant now)
     {
-        if (sql.HasDamagedWal)
+        if (sql.HasDamagedWal || HasRecoveryEndedEarly(sql))
         {
-            return WithReportedPosition(sql.WalPosition, now) with
+            return WithReportedPosition(sql.HasDamagedWal ? sql.WalPosition : EndOfFiles, now) with
             {
                 Damage = Damage?.Lsn == sql.Replayed ? Damage : (sql.Replayed, now),
                 WalEndIfBehind = new WalPosition(sql.Timeline, sql.Replayed),
@@ -97,6 +101,21 @@ public sealed record DataEvidence
         var durable = sql.Flushed.IsKnownRecordEnd ? Lsn.Max(sql.Flushed, sql.Replayed) : sql.Replayed;
         return WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable, now);
     }
+
+    /// <summary>
+    /// Returns whether a restarted standby has stopped before the recorded position although its files reach it. A
+    /// restored copy, in contrast, lacks those files.
+    /// </summary>
+    private bool HasRecoveryEndedEarly(SqlReading.Answered sql)
+    {
+        var recorded = Record.HighestPosition;
+        var hasFiles = EndOfFiles.Timeline == recorded.Timeline && EndOfFiles.Lsn >= recorded.Lsn;
+        var hasEnded = sql is { InRecovery: true, IsReplayingLocalWal: false } && sql.QueriedAt >= ReachedAdvancedAt;
+        var isBehind = sql.Timeline == recorded.Timeline && sql.Position < recorded.Lsn;
+        return Damage is null && hasFiles && hasEnded && isBehind;
+    }
+
+    internal DataEvidence WithEndOfFiles(WalPosition end) => this with { EndOfFiles = end };
 
     /// <summary>
     /// Compares the end of the local WAL with the recorded position. Either advances the recorded position or notes
@@ -163,6 +182,7 @@ public sealed record DataEvidence
         {
             WalEndIfBehind = null,
             Damage = null,
+            EndOfFiles = default,
         };
 
     internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();

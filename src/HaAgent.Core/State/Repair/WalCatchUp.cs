@@ -18,7 +18,8 @@ public sealed record WalCatchUp(NodeName Leader, Lsn Until, Instant ProgressAt)
     public Lsn Position { get; private init; }
 
     /// <summary>The factor by which retries are slowed down, because it may be that no member has the WAL.</summary>
-    internal int BackoffFactor => Math.Min(FailedAttempts + 1, MaxBackoffFactor);
+    /// <remarks>Without a leader, all clients wait for the next attempt.</remarks>
+    internal int BackoffFactor => Leader.IsNone ? 1 : Math.Min(FailedAttempts + 1, MaxBackoffFactor);
 
     /// <returns>The new state, or null if the replica has caught up.</returns>
     internal WalCatchUp? Update(Lsn position, Instant at, TimeSpan timeout)

@@ -329,9 +329,9 @@ public sealed record ServerState
             CreationBackoff = CreationBackoff.WithFailure(leader, duration, loopWait),
         };
 
-    /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
     internal ServerState WithRewindPostponed(Instant at) => WithRepairFailed(at) with { RewindPostponedAt = at };
 
+    /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
     internal ServerState WithoutRepairBackoff() => this with { RepairFailedAt = null, RewindPostponedAt = null };
 
     /// <summary>

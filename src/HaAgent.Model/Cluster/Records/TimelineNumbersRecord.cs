@@ -15,6 +15,7 @@ public static class TimelineNumbersRecord
         FieldRule.TimelineId("highest"),
         FieldRule.TimelineId("current"),
         FieldRule.TimelineId("parent"),
+        FieldRule.TimelineId("left_by_force"),
         FieldRule.Lsn("from"),
         FieldRule.ShortText("leader"),
     ];
@@ -29,21 +30,30 @@ public static class TimelineNumbersRecord
                 new(record.GetTimeline("parent"), record.GetLsn("from")),
                 key.Version
             )
+            {
+                LeftByForce = record.GetTimeline("left_by_force"),
+            }
             : lastGood with
             {
                 Version = key.Version,
             };
     }
 
-    public static string Write(TimelineNumbers numbers) =>
-        JsonText.Compact(
-            new JsonObject
-            {
-                ["highest"] = numbers.Highest.Value,
-                ["current"] = numbers.Current.Value,
-                ["leader"] = numbers.Leader.Value,
-                ["parent"] = numbers.Parent.Timeline.Value,
-                ["from"] = numbers.Parent.Lsn.Value,
-            }
-        );
+    public static string Write(TimelineNumbers numbers)
+    {
+        var record = new JsonObject
+        {
+            ["highest"] = numbers.Highest.Value,
+            ["current"] = numbers.Current.Value,
+            ["leader"] = numbers.Leader.Value,
+            ["parent"] = numbers.Parent.Timeline.Value,
+            ["from"] = numbers.Parent.Lsn.Value,
+        };
+        if (numbers.LeftByForce.IsKnown)
+        {
+            record["left_by_force"] = numbers.LeftByForce.Value;
+        }
+
+        return JsonText.Compact(record);
+    }
 }
