@@ -522,6 +522,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     {
         if (!_context.Options.ReplacesSource && await new SourceArchiveCheck(_context).IsSharedAsync(cancellationToken))
         {
+            _context.Warn(
+                "Suspending WAL archiving, because this cluster has the archive of the one that was backed up"
+            );
             SourceArchiveDetected?.Invoke();
         }
     }

@@ -28,6 +28,7 @@ internal static class ChangeValidator
         JsonObject after
     )
     {
+        CheckResumedArchiving(context, before, after);
         var changes = DynamicDocument.CreatePatch(before, after);
         var validated = CheckedConfig.Validate(after);
         var invalid = validated.Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
@@ -91,6 +92,19 @@ internal static class ChangeValidator
             }
 
             context.Log.Warning(problem);
+        }
+    }
+
+    private static void CheckResumedArchiving(CtlContext context, JsonObject before, JsonObject after)
+    {
+        var isResumed =
+            ArchiveSchema.IsSuspended.ReadOrDefault(before) && !ArchiveSchema.IsSuspended.ReadOrDefault(after);
+        if (isResumed && !context.IsForced)
+        {
+            throw CreateRejection(
+                "This cluster was created with the archive of its source. Archiving there damages the source's backups. "
+                    + "If all members now have another archive, or the source is gone permanently, use --force."
+            );
         }
     }
 

@@ -44,7 +44,35 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             planner.ClearValidationCache();
         }
 
-        return await WriteAndReloadAsync(plan, source, cancellationToken);
+        var result = await WriteAndReloadAsync(plan, source, cancellationToken);
+        if (plan.IsPrimary && !context.Configuration.IsArchivingSuspended)
+        {
+            QueueDiscardedHistoryFiles();
+        }
+
+        return result;
+    }
+
+    /// <summary>PostgreSQL archives a history file only once, but a recovery to its timeline needs it.</summary>
+    private void QueueDiscardedHistoryFiles()
+    {
+        try
+        {
+            var statusDirectory = Path.Join(context.DataDirectory, "pg_wal", "archive_status");
+            foreach (
+                var marker in Directory.Exists(statusDirectory)
+                    ? Directory.GetFiles(statusDirectory, "*.discarded")
+                    : []
+            )
+            {
+                File.Delete(Path.ChangeExtension(marker, "done"));
+                File.Move(marker, Path.ChangeExtension(marker, "ready"), overwrite: true);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            context.Warn($"The timeline history files cannot be queued for archiving: {e.Message}");
+        }
     }
 
     private async Task<ApplyResult> WriteAndReloadAsync(

@@ -20,7 +20,8 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>
     /// The <c>archive_command</c> of a suspended archive. It succeeds, so WAL does not fill the disk.
     /// </summary>
-    internal const string SuspendedArchiveCommand = "true # haagent.suspend_archiving";
+    internal const string SuspendedArchiveCommand =
+        "case %f in *.history) touch pg_wal/archive_status/%f.discarded;; esac # haagent.suspend_archiving";
 
     private static readonly string[] ReservedBaseBackupOptions =
     [

@@ -121,12 +121,14 @@ public class ClusterCopyTests : ClusterTestBase
 
         const string Resume = "edit-config batman -s haagent.suspend_archiving=false";
         Assert.Contains(Resume, (await copy.Ctl.RunAsync(["doctor"])).Out, StringComparison.Ordinal);
+        await copy.Ctl.ExpectAsync(Resume, exitCode: 1, "damages the source's backups");
         await copy.Ctl.ExpectAsync($"{Resume} --force");
         await Eventually.HoldsAsync("archiving is resumed", LongTimeout, async () =>
             await leader.QueryAsync("SELECT current_setting('archive_command') ~ 'archive-push'") == "t"
         );
         await copy.Ctl.ExpectAsync("backup create --force");
         await copy.Ctl.ExpectAsync("backup verify --force");
+        Assert.NotEmpty(Directory.GetFiles(Repository.ArchiveDirectory, "*.history", SearchOption.AllDirectories));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Tests.Replicas;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
@@ -73,7 +74,7 @@ public class CustomBootstrapTests
         await b.StartAsync(asPrimary: true);
 
         Assert.Equal(
-            isShared ? "true # haagent.suspend_archiving" : command,
+            isShared ? PostgresEffectiveConfiguration.SuspendedArchiveCommand : command,
             await b.QueryAsync(
                 "SELECT reset_val FROM pg_settings WHERE name = 'archive_command'",
                 password: "new password"
