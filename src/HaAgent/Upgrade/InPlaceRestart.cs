@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Dcs;
 using HaAgent.Linux;
@@ -124,6 +125,14 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         var (name, section) = DcsSections.Require(current.Root);
         var changes = current.Schema.FindStartupOnlyChanges(configuration.Root, current.Root).ToList();
         var otherChange = changes.Find(path => !path.StartsWith($"{name}.", StringComparison.Ordinal));
+
+        // A reload accepts new addresses too, but only a running agent notices that they lead to another DCS.
+        var previous = DcsSections.Require(configuration.Root).Section;
+        changes.AddRange(
+            section
+                .Where(entry => !JsonNode.DeepEquals(entry.Value, previous[entry.Key]))
+                .Select(entry => $"{name}.{entry.Key}")
+        );
         if (otherChange is not null || changes.Count == 0)
         {
             return otherChange;
