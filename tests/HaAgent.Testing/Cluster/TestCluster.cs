@@ -147,6 +147,9 @@ public sealed class TestCluster : IAsyncDisposable
 
         var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), cancellationToken: cancellationToken);
         await WaitForReplicasAsync(_nodes.Count - 1, TimeSpan.FromSeconds(60), cancellationToken);
+
+        // Each base backup ends a WAL segment, and a synchronous commit would have to wait for all of those.
+        await WaitUntilCaughtUpAsync(leader, _nodes.Where(n => n != leader), TimeSpan.FromSeconds(60));
         await leader.QueryAsync($"CREATE TABLE {WriterClient.Table} (id bigint PRIMARY KEY)");
         if (_options.UseWitness)
         {
