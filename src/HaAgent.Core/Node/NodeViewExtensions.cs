@@ -314,7 +314,13 @@ internal static class NodeViewExtensions
         var isPastSwitchPoint = (view.Cluster?.History ?? []).Any(line =>
             line.ParentTimeline == highest.Timeline && line.SwitchPoint < highest.Lsn
         );
-        return view.HasDiverged() || view.State.Divergence.MayHaveUnreplicatedWal || isPastSwitchPoint;
+        var divergence = view.State.Divergence;
+        var isCompared =
+            divergence.CompatibleWith.Leader == view.LeaderName()
+            && divergence.CompatibleWith.Number > divergence.LastPrimaryTimeline;
+        var isUncheckedFormerPrimary =
+            divergence is { MayHaveUnreplicatedWal: true, State: not RewindState.Done } && !isCompared;
+        return view.HasDiverged() || isUncheckedFormerPrimary || isPastSwitchPoint;
     }
 
     /// <summary>

@@ -169,7 +169,8 @@ internal static class ConfigurationTask
         var applied = view.State.Server.AppliedConfiguration?.Follow;
         var mustDisconnect =
             view.Settings.Tags.NoStream || view.HasTimelineCollision() || applied is { IsTemporary: true };
-        var current = mustDisconnect ? null : applied;
+        var current =
+            mustDisconnect || applied is null ? null : applied with { MayHaveDiverged = view.MayConfirmMissingWal() };
         var hasSource = view.HasOtherLeader() || view.IsStandbyLeader() || view.State.CatchUp is not null;
         var wanted = hasSource ? view.GetUpstream() : null;
 

@@ -111,6 +111,8 @@ public class OperatorActionTests : DataLossTestBase
             (leader, candidate) = (candidate, leader);
         }
 
+        // A former primary that has been compared with the leader confirms commits without a second connection.
+        Assert.All(Cluster.Nodes, node => Assert.Equal(0, CountLogLines(node, "application_name=unverified")));
         await writer.WaitForCommitAsync(LongTimeout);
         Print("longest write gap", writer.GetLongestInterruption().Duration);
         await AssertLeaderHasAllRowsAsync(writer);
