@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.ConfigFiles;
@@ -115,6 +116,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 await reporter.LogChangesAsync();
             }
 
+            await EndOutdatedWalReceiverAsync(session);
             await reporter.BackUpAcceptedFilesAsync();
             return Succeeded(reloaded, await reporter.FindPendingRestartAsync(filePlan.Parameters));
         }
@@ -139,6 +141,23 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             {
                 await session.DisposeAsync();
             }
+        }
+    }
+
+    /// <summary>
+    /// A WAL receiver that is between two timelines during a reload keeps its connection. That must not leave a member
+    /// under the name that confirms no commits, or the reverse.
+    /// </summary>
+    private static async Task EndOutdatedWalReceiverAsync(SqlSession session)
+    {
+        const string Query = """
+            SELECT pid FROM pg_stat_wal_receiver, text('application_name=.?unverified/') AS pattern
+             WHERE (conninfo ~ pattern) <> (current_setting('primary_conninfo') ~ pattern)
+            """;
+        if (await session.QueryAsync(Query) is [[int pid]])
+        {
+            using var receiver = PidFd.TryOpen(pid);
+            receiver?.Send(PidFd.SigTerm);
         }
     }
 
