@@ -283,7 +283,8 @@ internal static class NodeProblem
         }
 
         // The usual advice is a failover to this member, which could replace the cluster's data with another's.
-        if (obstacle is not null && IsOnUnrecordedTimeline(view))
+        // A former standby cluster is expected to be on its source's timeline, and has advice of its own.
+        if (obstacle is { Id: not ReasonId.StandbyConfigLost } && IsOnUnrecordedTimeline(view))
         {
             return ElectionBlocked.Critical(
                 $"the server is on timeline {view.Timeline()}, which no leader of this cluster has recorded",
