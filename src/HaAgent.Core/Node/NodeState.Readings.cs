@@ -336,7 +336,10 @@ public sealed partial record NodeState
 
         var followsPrimary =
             view.GetUpstream() is { } source && (source.Name == view.LeaderName() || source.Remote is not null);
-        return followsPrimary && (!sql.IsStreaming || IsStreamingWithoutReplay(sql));
+
+        // A diverged server streams for a moment at each attempt, and the probes can coincide with those moments.
+        var isDiverged = view.IsPastSwitchPoint(new WalPosition(sql.Timeline, sql.Replayed));
+        return followsPrimary && (!sql.IsStreaming || IsStreamingWithoutReplay(sql) || isDiverged);
     }
 
     /// <summary>

@@ -310,18 +310,22 @@ internal static class NodeViewExtensions
             return false;
         }
 
-        var highest = view.State.Data.Record.HighestPosition;
-        var isPastSwitchPoint = (view.Cluster?.History ?? []).Any(line =>
-            line.ParentTimeline == highest.Timeline && line.SwitchPoint < highest.Lsn
-        );
         var divergence = view.State.Divergence;
         var isCompared =
             divergence.CompatibleWith.Leader == view.LeaderName()
             && divergence.CompatibleWith.Number > divergence.LastPrimaryTimeline;
         var isUncheckedFormerPrimary =
             divergence is { MayHaveUnreplicatedWal: true, State: not RewindState.Done } && !isCompared;
-        return view.HasDiverged() || isUncheckedFormerPrimary || isPastSwitchPoint;
+        return view.HasDiverged()
+            || isUncheckedFormerPrimary
+            || view.IsPastSwitchPoint(view.State.Data.Record.HighestPosition);
     }
+
+    /// <summary>Returns whether <c>/history</c> shows that the cluster has left a timeline before a position.</summary>
+    public static bool IsPastSwitchPoint(this NodeView view, WalPosition position) =>
+        (view.Cluster?.History ?? []).Any(line =>
+            line.ParentTimeline == position.Timeline && line.SwitchPoint < position.Lsn
+        );
 
     /// <summary>
     /// Returns whether a new leader has yet to show that it can replay its WAL, by reserving a timeline ID or by
