@@ -239,12 +239,16 @@ public sealed partial record NodeState
                 };
 
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
+                var isReleased = Operation is Switchover { Step: SwitchoverStep.Released };
+                var hasHandedOver = directory.State == ControlState.ShutDown && isReleased;
+
                 // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
                 // timeline that the agent last saw if that one is higher.
                 return this with
                 {
                     Divergence = Divergence.WithPrimaryTimeline(
-                        Timeline.Max(Divergence.LastPrimaryTimeline, directory.Checkpoint.Timeline)
+                        Timeline.Max(Divergence.LastPrimaryTimeline, directory.Checkpoint.Timeline),
+                        hasHandedOver || Divergence.HasHandedOver
                     ),
                 };
 

@@ -315,7 +315,8 @@ internal static class NodeViewExtensions
             divergence.CompatibleWith.Leader == view.LeaderName()
             && divergence.CompatibleWith.Number > divergence.LastPrimaryTimeline;
         var isUncheckedFormerPrimary =
-            divergence is { MayHaveUnreplicatedWal: true, State: not RewindState.Done } && !isCompared;
+            divergence is { MayHaveUnreplicatedWal: true, HasHandedOver: false, State: not RewindState.Done }
+            && !isCompared;
         return view.HasDiverged()
             || isUncheckedFormerPrimary
             || view.IsPastSwitchPoint(view.State.Data.Record.HighestPosition);

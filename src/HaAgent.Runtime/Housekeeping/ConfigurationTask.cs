@@ -64,7 +64,12 @@ internal static class ConfigurationTask
         var isUpstreamUnknown =
             view.IsDcsUnavailable()
             || (view.IsLeaderless() && view.State is { Server.AppliedConfiguration: null, CatchUp: null });
-        return isUpstreamUnknown || RepairRules.MustCompareFirst(view) || PromotionDeadline.SkipsRecoveryCommands(view)
+
+        // A candidate runs no comparison and keeps its upstream server, but needs its own application_name back.
+        var isConnected =
+            view.State.Server.AppliedConfiguration?.Follow is { MayHaveDiverged: true } && sql.IsStreaming;
+        var awaitsComparison = RepairRules.MustCompareFirst(view) && !(isConnected && view.IsRequestedCandidate());
+        return isUpstreamUnknown || awaitsComparison || PromotionDeadline.SkipsRecoveryCommands(view)
             ? null
             : ApplyIfChanged(
                 view,

@@ -111,7 +111,7 @@ public class OperatorActionTests : DataLossTestBase
             (leader, candidate) = (candidate, leader);
         }
 
-        // A former primary that has been compared with the leader confirms commits without a second connection.
+        // A former primary that has handed over all of its WAL confirms commits without a second connection.
         Assert.All(Cluster.Nodes, node => Assert.Equal(0, CountLogLines(node, "application_name=unverified")));
         await writer.WaitForCommitAsync(LongTimeout);
         Print("longest write gap", writer.GetLongestInterruption().Duration);

@@ -45,6 +45,9 @@ public sealed record DivergenceState
     /// <summary>Whether the server was a primary and may have WAL that the new primary lacks.</summary>
     public bool MayHaveUnreplicatedWal { get; internal init; }
 
+    /// <summary>Whether the server's last time as primary has ended with a clean shutdown for a switchover.</summary>
+    public bool HasHandedOver { get; private init; }
+
     /// <summary>
     /// Since when this replica has been unable to stream from a running primary; null if there is no such failure. The
     /// time restarts whenever the failure schedules a divergence check.
@@ -88,11 +91,12 @@ public sealed record DivergenceState
     internal DivergenceState WithDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
 
     /// <summary>Records that the server is primary on the given timeline.</summary>
-    internal DivergenceState WithPrimaryTimeline(Timeline timeline) =>
+    internal DivergenceState WithPrimaryTimeline(Timeline timeline, bool hasHandedOver = false) =>
         this with
         {
             LastPrimaryTimeline = timeline,
             MayHaveUnreplicatedWal = true,
+            HasHandedOver = hasHandedOver,
         };
 
     /// <summary>
