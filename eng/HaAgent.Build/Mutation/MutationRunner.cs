@@ -159,9 +159,14 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     /// </summary>
     private async Task<string?> FindSeedAsync(Mutant mutant, int first, int count)
     {
+        // Histories on the other backends cannot detect a fault in the code of one DCS.
+        string[] backend = mutant.Edits[0].File.Split('/') is [_, "HaAgent.Dcs", ("Etcd" or "Consul") and var dcs, ..]
+            ? ["--dcs", dcs.ToLowerInvariant()]
+            : [];
         string[] arguments =
         [
             $"{count}",
+            .. backend,
             "--from",
             $"{first}",
             "--first",
