@@ -34,6 +34,9 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     private TimeSpan _waited;
     private bool _isChecking;
 
+    /// <summary>Whether a start as primary has hung in this outage. Its node must let the lease expire.</summary>
+    private bool _wasStartBlocked;
+
     /// <summary>True if a server that accepts new connections has just acknowledged a commit.</summary>
     public bool IsServing => Now - _servedAt < MinOutage;
 
@@ -43,7 +46,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// the election yields to a better candidate that cannot reach the DCS. So can failsafe promises.
     /// </remarks>
     public TimeSpan Bound =>
-        ((1 + (HasImpairedStandby() ? 1 : 0) + (MayOutliveLease ? 1 : 0)) * Timeout)
+        ((1 + (HasImpairedStandby() ? 1 : 0) + (MayOutliveLease || _wasStartBlocked ? 1 : 0)) * Timeout)
         + TimeSpan.FromSeconds(cluster.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
 
     /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
@@ -69,7 +72,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             cluster.World.Count(Resumed);
         }
 
-        (_servedAt, _waited) = (Now, TimeSpan.Zero);
+        (_servedAt, _waited, _wasStartBlocked) = (Now, TimeSpan.Zero, false);
     }
 
     /// <summary>Records the primary and its WAL position. Also called when a server becomes writable.</summary>
@@ -92,6 +95,9 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             return;
         }
 
+        _wasStartBlocked |=
+            cluster.LeaderNode is { Server: { Faults.IsDiskHung: true, HasProcesses: false } } leader
+            && leader.Agent?.StatusCache.Latest?.View?.Job is { Spec.MakesWritable: true };
         var candidate = FindCandidate();
         _waited = candidate is null ? TimeSpan.Zero : _waited + elapsed;
         if (_waited > Bound)

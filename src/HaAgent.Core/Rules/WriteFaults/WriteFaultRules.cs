@@ -45,7 +45,7 @@ internal static class WriteFaultRules
         new("K10", "Release the leader lock if PostgreSQL was killed but its processes cannot exit.", ReleaseIfKilled),
         new(
             "K15",
-            "Release the leader lock when the lease has expired while a start is blocked on the disk.",
+            "Release the leader lock if a start is blocked on the disk; for a primary, only after the lease has expired.",
             ReleaseIfStartIsBlocked
         ),
         new("K20", "Wait for killed processes to exit, unless the agent has been asked to exit.", WaitIfKilled),
@@ -103,7 +103,15 @@ internal static class WriteFaultRules
     {
         // The leader key does not expire by itself, because its lease is still renewed for the member key.
         var hasLeaseExpired = MustLetLeaseExpire(view) && !view.HasLease() && !view.MayBeWritable();
-        return hasLeaseExpired && HasLockToRelease(view) ? Release(view, ReasonId.SteppedDown) : null;
+
+        // A blocked start as a standby cannot produce a primary, so the lease need not expire first.
+        var isStandbyStartBlocked =
+            view.State.WriteHealth is { SteppingDownSince: not null, Fault: WriteFault.DiskHung }
+            && view.Job is { Spec: JobSpec.StartReplica }
+            && !view.IsRunning();
+        return (hasLeaseExpired || isStandbyStartBlocked) && HasLockToRelease(view)
+            ? Release(view, ReasonId.SteppedDown)
+            : null;
     }
 
     private static Decision? WaitIfKilled(NodeView view)
