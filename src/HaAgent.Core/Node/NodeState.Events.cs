@@ -103,7 +103,13 @@ public sealed partial record NodeState
     {
         if (completed.Result.Outcome != LeaseOutcome.Held)
         {
-            return this with { Leadership = Leadership.WithLeaseResult(completed) };
+            // An acquisition with an unknown outcome can succeed, and is then confirmed by a renewal.
+            var mayBeAcquired = completed is { Request: not DcsRequest.Renewing, Result.Outcome: LeaseOutcome.Unknown };
+            return this with
+            {
+                Leadership = Leadership.WithLeaseResult(completed),
+                Promotion = mayBeAcquired ? PromotionState.None : Promotion,
+            };
         }
 
         return this with

@@ -225,13 +225,23 @@ internal sealed class EtcdLeaderLock(
     private Task<LeaseResult> StartTenureAsync(Func<long, TxnRequest> buildTransaction, DcsCall call)
     {
         (_createRevision, _tenure) = (null, null);
+        var usedLeases = new HashSet<LeaseId>();
         return RunAsync(
             async attempt =>
             {
                 var fresh = await lease.EnsureFreshAsync(MaxRenewalAge, attempt);
-                return fresh.Message is { } current
-                    ? await PutLeaderKeyAsync(current, buildTransaction, attempt)
-                    : GrpcReply<LeaseResult>.Failed(fresh.Status);
+                if (fresh.Message is not { } current)
+                {
+                    return GrpcReply<LeaseResult>.Failed(fresh.Status);
+                }
+
+                // A change of the TTL replaces the lease, also between two attempts.
+                var reply = await PutLeaderKeyAsync(current, buildTransaction, attempt);
+                var wasAcquiredEarlier = _cache.Find(DcsKeys.Leader) is { } key && usedLeases.Contains(key.Lease);
+                usedLeases.Add(current.LeaseId);
+                return reply.Message is { Outcome: LeaseOutcome.NotHeld } && wasAcquiredEarlier
+                    ? LeaseResult.Unknown("the leader key was created with the previous lease")
+                    : reply;
             },
             call
         );
