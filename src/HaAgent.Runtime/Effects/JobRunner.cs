@@ -185,7 +185,7 @@ internal sealed class JobRunner(
             case JobSpec.SendWal send:
                 return await new WalTransfer(postgres, peers, loop.Clock).RunAsync(send, cancellationToken);
             case JobSpec.CheckDivergence check:
-                return await Data.CheckDivergenceAsync(check.Leader, cancellationToken);
+                return await CheckDivergenceAsync(check, cancellationToken);
             case JobSpec.Rewind rewind:
                 return await Data.RewindAsync(
                     rewind,
@@ -320,4 +320,17 @@ internal sealed class JobRunner(
             JobResult.Rewound rewound => rewound.Detail,
             _ => throw new UnreachableException(),
         };
+
+    private async Task<JobResult> CheckDivergenceAsync(
+        JobSpec.CheckDivergence check,
+        CancellationToken cancellationToken
+    )
+    {
+        // A mount can stop the server and replace its files. The result would then mix two data directories.
+        var wasRunning = postgres.Latest.IsRunning;
+        var result = await Data.CheckDivergenceAsync(check.Leader, cancellationToken);
+        return wasRunning && !postgres.Latest.IsRunning
+            ? new JobResult.DivergenceChecked(new() { Error = "PostgreSQL has stopped during the comparison" })
+            : result;
+    }
 }
