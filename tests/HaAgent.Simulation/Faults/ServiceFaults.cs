@@ -11,7 +11,7 @@ internal static class ServiceFaults
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("fast profile selected", 3, OperatorFaults.SelectFastProfile) { MinHits = 20 },
-        new(CrashUnderLoad.Name, 6, CrashUnderLoad.Inject),
+        new(CrashUnderLoad.Name, 6, CrashUnderLoad.Inject) { MinHits = 70 },
         ArchiveOutage.Kind,
         ForeignTimeline.Kind,
         StallFaults.HungPromotion,
