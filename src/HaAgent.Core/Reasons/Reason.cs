@@ -254,6 +254,7 @@ public enum ReasonId
     FetchingDamagedWal,
     CatchingUpFromReplica,
     StandbyConfigLost,
+    LeavingAbandonedTimeline,
 
     // Rollback of the DCS
     ReclaimingLock,

@@ -26,6 +26,8 @@ internal static class WriteGateReasonText
                 $"refusing to become primary: the local WAL is damaged at {facts.LocalLsn}, and this node had received WAL up to {facts.OtherLsn}",
             (ReasonId.FetchingDamagedWal, var facts) =>
                 $"restarting PostgreSQL to fetch the damaged WAL at {facts.LocalLsn} again from {facts.Node}",
+            (ReasonId.LeavingAbandonedTimeline, _) =>
+                "restarting PostgreSQL, because it waits for a timeline that the cluster has abandoned",
             (ReasonId.DataUnverified, _) =>
                 "refusing to become primary: /sync names this node, but its data directory may have been replaced "
                     + "after /sync was written, and has not caught up with a primary",

@@ -79,6 +79,12 @@ public sealed record DivergenceFacts
 
     /// <summary>The start of the oldest WAL segment that the leader has; may be unknown.</summary>
     public Lsn LeaderOldestLsn { get; init; }
+
+    /// <summary>
+    /// Whether <c>pg_wal</c> has the history file of a later timeline that is not in the leader's history. A standby
+    /// that has chosen that timeline as its target accepts only its descendants until it is restarted.
+    /// </summary>
+    public bool KnowsAbandonedTimeline { get; init; }
     public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
     public WalPosition Local { get; init; }
 

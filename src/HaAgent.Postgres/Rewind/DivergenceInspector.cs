@@ -167,8 +167,16 @@ internal sealed class DivergenceInspector(ServerContext context)
             "pg_wal/" + TimelineHistory.GetFileName(timeline)
         );
         facts = facts with { LeaderHistory = TimelineHistory.Parse(Encoding.UTF8.GetString((byte[])history[0][0]!)) };
-        return await CompareWalAsync(facts, session);
+        return await CompareWalAsync(facts with { KnowsAbandonedTimeline = KnowsAbandonedTimeline(facts) }, session);
     }
+
+    private bool KnowsAbandonedTimeline(DivergenceFacts facts) =>
+        Directory
+            .EnumerateFiles(Path.Join(context.DataDirectory, "pg_wal"), "0???????.history")
+            .Select(path => WalSegment.ParseTimeline(Path.GetFileName(path)))
+            .Except(facts.LeaderHistory.Select(line => line.ParentTimeline))
+            .Where(timeline => timeline > facts.Local.Timeline && timeline < facts.LeaderTimeline)
+            .Any(timeline => TimelineHistory.ReadFile(context.DataDirectory, timeline) is { Lines.IsEmpty: false });
 
     private static async Task<Lsn> QueryOldestLsnAsync(SqlSession leader)
     {

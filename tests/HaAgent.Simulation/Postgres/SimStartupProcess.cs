@@ -115,6 +115,15 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         }
 
         Directory.DropDamagedWal();
+        if (
+            Directory is { HasStandbySignal: true, Branch.Parent: not null }
+            && Directory.Written == Directory.Branch.StartLsn
+        )
+        {
+            // A timeline without any local WAL was only the recovery target, which a start chooses again.
+            Directory.Branch = Directory.Branch.Parent;
+        }
+
         if (Directory.HasStandbySignal && WaitsForRestoreCommand)
         {
             instance.Schedule(HangCheckInterval, Recover);

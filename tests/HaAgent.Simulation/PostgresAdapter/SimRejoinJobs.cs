@@ -84,6 +84,11 @@ internal sealed class SimRejoinJobs(
                             LeaderSystemIdentifier = leaderDirectory.SystemIdentifier,
                             LeaderTimeline = branch.TimelineId,
                             LeaderOldestLsn = leaderDirectory.OldestLsn,
+                            KnowsAbandonedTimeline =
+                                Directory.Branch is { } target
+                                && target.TimelineId > facts.Local.Timeline
+                                && target.TimelineId < branch.TimelineId
+                                && branch.BuildHistoryFile().All(line => line.ParentTimeline != target.TimelineId),
                             LeaderHistory = branch.BuildHistoryFile(),
                             IsSameTimeline = IsSameTimeline(facts.Local, leaderDirectory),
                         };

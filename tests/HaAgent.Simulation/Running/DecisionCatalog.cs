@@ -247,7 +247,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
         .. Kinds<JobSpec.ReplayWal>(ReplayingBeforePromotion),
         .. Kinds<Decision.CancelJob>(ReplayCanceled),
-        .. Kinds<JobSpec.Stop>(FetchingDamagedWal),
+        .. Kinds<JobSpec.Stop>(FetchingDamagedWal, LeavingAbandonedTimeline),
         .. Kinds<Decision.Wait>(WalDamaged, CatchingUpFromReplica, StandbyConfigLost),
         .. Kinds<Decision.ReleaseLock>(WalDamaged, StandbyConfigLost),
         .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),

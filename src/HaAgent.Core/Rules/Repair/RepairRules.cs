@@ -72,7 +72,7 @@ internal static class RepairRules
 
     public static readonly Rule RestartAtUnusableRecord = Rule.Automatic(
         "W85",
-        "Restart a replica whose next WAL record is damaged, or is incomplete and not on the leader's timeline.",
+        "Restart a replica that waits at a damaged or incomplete WAL record, or for an abandoned timeline.",
         RestartIfReplayIsStuck
     );
 
@@ -254,7 +254,28 @@ internal static class RepairRules
     }
 
     private static Decision? RestartIfReplayIsStuck(NodeView view) =>
-        FetchDamagedWal(view) ?? SkipIncompleteRecord(view);
+        FetchDamagedWal(view) ?? SkipIncompleteRecord(view) ?? LeaveAbandonedTimeline(view);
+
+    private static StartJob? LeaveAbandonedTimeline(NodeView view)
+    {
+        if (
+            view.State.Server.LastComparison is not { AbandonedTimelineFoundAt: { } foundAt } last
+            || view.HasDiverged()
+        )
+        {
+            return null;
+        }
+
+        // The file alone proves nothing. A second comparison runs only if the replica keeps failing to stream.
+        var isStuck = last.At > foundAt && view.State.Divergence.NotStreamingSince is not null;
+        var needsRestart = view.Postgres.Process is ServerProcess.Running running && running.Since <= foundAt;
+        return isStuck && needsRestart
+            ? new StartJob(
+                new JobSpec.Stop("stopping to leave an abandoned timeline"),
+                ReasonId.LeavingAbandonedTimeline
+            )
+            : null;
+    }
 
     private static StartJob? FetchDamagedWal(NodeView view)
     {

@@ -318,7 +318,12 @@ public sealed record ServerState
     internal ServerState WithComparison(JobSpec.CheckDivergence job, DivergenceFacts facts, Instant at) =>
         this with
         {
-            LastComparison = new(at, job.IsForIncompleteRecord, facts.IsTimelineSwitchPrepared),
+            LastComparison = new(at, job.IsForIncompleteRecord, facts.IsTimelineSwitchPrepared)
+            {
+                AbandonedTimelineFoundAt = facts.KnowsAbandonedTimeline
+                    ? LastComparison?.AbandonedTimelineFoundAt ?? at
+                    : null,
+            },
         };
 
     internal ServerState WithRepairFailed(Instant at) => this with { RepairFailedAt = at };
@@ -377,6 +382,10 @@ public enum LocalRole
 /// </summary>
 /// <param name="WasForIncompleteRecord">See <see cref="JobSpec.CheckDivergence.IsForIncompleteRecord"/>.</param>
 /// <param name="IsSwitchPrepared">See <see cref="DivergenceFacts.IsTimelineSwitchPrepared"/>.</param>
-public sealed record TimelineComparison(Instant At, bool WasForIncompleteRecord, bool IsSwitchPrepared);
+public sealed record TimelineComparison(Instant At, bool WasForIncompleteRecord, bool IsSwitchPrepared)
+{
+    /// <summary>Since when every comparison has found <see cref="DivergenceFacts.KnowsAbandonedTimeline"/>.</summary>
+    public Instant? AbandonedTimelineFoundAt { get; init; }
+}
 
 public sealed record StartFailure(Instant At, bool AsPrimary, string Detail);

@@ -26,6 +26,11 @@ internal static class WriteGateExamples
 
     public static readonly RuleExample[] All =
     [
+        Expect<JobSpec.Stop>(
+            ReasonId.LeavingAbandonedTimeline,
+            "A replica cannot stream, and has the history file of a timeline that the cluster has abandoned",
+            AwaitingAbandonedTimeline()
+        ),
         Expect<Wait>(
             ReasonId.ReadingWalEnd,
             "The primary has just crashed, and its WAL files have not been read yet",
@@ -366,4 +371,22 @@ internal static class WriteGateExamples
         var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
         return Given.Replica().WithState(s => StateAfter.Job(s, check, new JobResult.DivergenceChecked(facts)));
     }
+
+    private static Given AwaitingAbandonedTimeline() =>
+        Given
+            .Replica()
+            .With(view =>
+            {
+                var foundAt = ((ServerProcess.Running)view.Postgres.Process).Since;
+                var last = new TimelineComparison(view.At, WasForIncompleteRecord: false, IsSwitchPrepared: false)
+                {
+                    AbandonedTimelineFoundAt = foundAt,
+                };
+                var state = view.State with
+                {
+                    Server = view.State.Server with { LastComparison = last },
+                    Divergence = view.State.Divergence with { NotStreamingSince = foundAt },
+                };
+                return view with { State = state };
+            });
 }
