@@ -171,7 +171,7 @@ internal static class RepairRules
     {
         var hasRepairSource = view.HasOtherLeader() || view.GetRemotePrimary() is { HasAddress: true };
 
-        // After a postponed rewind, the timelines are compared first, so that the server is not started in vain.
+        // After a postponed rewind, compare the timelines first: a started server may have to stop again.
         var awaitsComparison = view.IsBackingOff(view.State.Server.RewindPostponedAt) && HasConsistentControlFile(view);
         var mayHaveDiverged = view.HasDiverged() || awaitsComparison;
         if (!hasRepairSource || !mayHaveDiverged || !IsRepairAllowed(view))

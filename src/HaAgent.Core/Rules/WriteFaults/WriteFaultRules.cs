@@ -187,7 +187,17 @@ internal static class WriteFaultRules
                 false,
             _ => StepDownPolicy.HasSuccessor(view, peers),
         };
-        return mayRelease ? Release(view, ReasonId.SteppedDown) with { FinalPosition = finalLsn } : null;
+
+        // A successor that cannot be reached may lack some WAL, and then waits one ttl for a member that has it.
+        var maySuccessorWait = Candidates.GetPeersAbleToTakeOver(view, peers, Lsn.Unknown).IsEmpty;
+        var abstainFor = view.Settings.LoopWait + (maySuccessorWait ? view.Settings.Ttl : TimeSpan.Zero);
+        return mayRelease
+            ? Release(view, ReasonId.SteppedDown) with
+            {
+                FinalPosition = finalLsn,
+                AbstainFor = abstainFor,
+            }
+            : null;
     }
 
     /// <summary>
