@@ -267,6 +267,23 @@ public class DataEvidenceTests
         Assert.Equal(isDamaged, sql.HasDamagedWal);
     }
 
+    [Fact]
+    public void WalOfOldTimelineIsNotRecordedForTheNewOne_WhenProbedDuringPromotion()
+    {
+        var view = Given.Replica().Build();
+        var before = view.Sql()! with
+        {
+            Received = new(StartLsn + 80),
+            Flushed = new(StartLsn + 80),
+            Replayed = new(StartLsn),
+            ReplicationState = ReplicationState.None,
+        };
+
+        var data = view.State.Data.WithProbe(before, view.At).WithProbe(before with { Timeline = new(2) }, view.At);
+
+        Assert.Equal(before.WalPosition, data.Record.HighestPosition);
+    }
+
     private static ReasonId? GetIneligibility(ObservedNode node) => Eligibility.CheckData(node.View)?.Id;
 
     private static ClusterState WithFlushedLsn(ClusterState cluster, string name, ulong lsn) =>

@@ -83,6 +83,17 @@ public sealed record DataEvidence
     /// <summary>Compares the running server's WAL with the recorded position, and notes damaged WAL.</summary>
     internal DataEvidence WithProbe(SqlReading.Answered sql, Instant now)
     {
+        // Just before a promotion ends, the server shows the new timeline with the LSN that it received on the old one.
+        var isOnNewTimeline = sql.Timeline > Record.HighestPosition.Timeline;
+        if (
+            isOnNewTimeline
+            && sql is { HasMoreToReplay: true, IsStreaming: false }
+            && sql.Received == Record.HighestPosition.Lsn
+        )
+        {
+            return this;
+        }
+
         if (sql.HasDamagedWal || HasRecoveryEndedEarly(sql))
         {
             return WithReportedPosition(sql.HasDamagedWal ? sql.WalPosition : EndOfFiles, now) with
