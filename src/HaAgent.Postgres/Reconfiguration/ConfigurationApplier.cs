@@ -22,6 +22,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
+    private PidFd? _renamedReceiver;
+
     public ServerTlsFiles TlsFiles { get; } = new(context);
 
     /// <summary>
@@ -91,7 +93,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 ? await TryConnectAsync(cancellationToken)
                 : (null, null, null, "");
             var filePlan = await PlanFilesAsync(plan, catalog, source, cancellationToken);
-            isReloadPending = WriteFiles(filePlan) || plan.Force;
+            isReloadPending = WriteFilesAndTrackName(filePlan) || plan.Force;
             isReloadPending |= TlsFiles.Refresh();
             if (!HasPostmaster())
             {
@@ -116,7 +118,6 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 await reporter.LogChangesAsync();
             }
 
-            await EndOutdatedWalReceiverAsync(session);
             await reporter.BackUpAcceptedFilesAsync();
             return Succeeded(reloaded, await reporter.FindPendingRestartAsync(filePlan.Parameters));
         }
@@ -137,6 +138,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 await RequestReloadAsync();
             }
 
+            EndRenamedWalReceiver();
             if (session is not null)
             {
                 await session.DisposeAsync();
@@ -144,21 +146,37 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         }
     }
 
-    /// <summary>
-    /// A WAL receiver that is between two timelines during a reload keeps its connection. That must not leave a member
-    /// under the name that confirms no commits, or the reverse.
-    /// </summary>
-    private static async Task EndOutdatedWalReceiverAsync(SqlSession session)
+    private bool HasUnverifiedName() =>
+        context
+            .ReadConfFiles()
+            .FindEffective("primary_conninfo")
+            ?.Value.Contains(FilePlanner.UnverifiedPrefix, StringComparison.Ordinal) == true;
+
+    /// <summary>Ends the WAL receiver that was running when its name was changed in the files.</summary>
+    /// <remarks>
+    /// A receiver that is between two timelines during a reload keeps its connection, although
+    /// <c>pg_stat_wal_receiver</c> shows the new options. It could then never confirm a commit.
+    /// </remarks>
+    private void EndRenamedWalReceiver()
     {
-        const string Query = """
-            SELECT pid FROM pg_stat_wal_receiver, text('application_name=.?unverified/') AS pattern
-             WHERE (conninfo ~ pattern) <> (current_setting('primary_conninfo') ~ pattern)
-            """;
-        if (await session.QueryAsync(Query) is [[int pid]])
+        using var receiver = Interlocked.Exchange(ref _renamedReceiver, null);
+        receiver?.Send(PidFd.SigTerm);
+    }
+
+    private bool WriteFilesAndTrackName(FilePlan plan)
+    {
+        var wasUnverified = HasUnverifiedName();
+        var isChanged = WriteFiles(plan);
+        if (isChanged && wasUnverified != HasUnverifiedName())
         {
-            using var receiver = PidFd.TryOpen(pid);
-            receiver?.Send(PidFd.SigTerm);
+            _renamedReceiver = context
+                .Postmaster.GetChildren()
+                .Where(child => BackendTitle.IsWalReceiver(child.Title, context.Options.Scope))
+                .Select(child => PidFd.TryOpen(child.Pid))
+                .FirstOrDefault();
         }
+
+        return isChanged;
     }
 
     private async Task<FilePlan> PlanFilesAsync(

@@ -16,6 +16,9 @@ namespace HaAgent.Postgres.Reconfiguration;
 /// </summary>
 internal sealed class FilePlanner(ServerContext context)
 {
+    /// <summary>No member's name contains a slash. This comes first, because PostgreSQL truncates long names.</summary>
+    public const string UnverifiedPrefix = "unverified/";
+
     private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);
 
     public StandbyLeaderName NameAtSource { get; } = new(context);
@@ -68,9 +71,7 @@ internal sealed class FilePlanner(ServerContext context)
             ApplicationName = source switch
             {
                 { Remote: not null } => await NameAtSource.GetAsync(source, cancellationToken),
-
-                // No member's name contains a slash. The marker comes first, because PostgreSQL truncates long names.
-                { MayHaveDiverged: true } => $"unverified/{context.Options.Name}",
+                { MayHaveDiverged: true } => UnverifiedPrefix + context.Options.Name,
                 _ => null,
             },
         };
