@@ -146,11 +146,18 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         }
     }
 
-    private bool HasUnverifiedName() =>
-        context
-            .ReadConfFiles()
-            .FindEffective("primary_conninfo")
-            ?.Value.Contains(FilePlanner.UnverifiedPrefix, StringComparison.Ordinal) == true;
+    private bool HasUnverifiedName()
+    {
+        try
+        {
+            var connInfo = context.ReadConfFiles().FindEffective("primary_conninfo")?.Value ?? "";
+            return connInfo.Contains(FilePlanner.UnverifiedPrefix, StringComparison.Ordinal);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // An unreadable file must not prevent its own repair.
+        }
+    }
 
     /// <summary>Ends the WAL receiver that was running when its name was changed in the files.</summary>
     /// <remarks>
