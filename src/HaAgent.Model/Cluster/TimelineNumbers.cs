@@ -43,7 +43,7 @@ public sealed record TimelineNumbers(
     /// <summary>Returns the record with the reservation for a promotion from one timeline to another.</summary>
     public TimelineNumbers Reserve(Timeline from, Timeline next, bool isForced)
     {
-        // An earlier attempt to leave the same timeline has not led to a promotion.
+        // A mark on this timeline is taken to be from a forced failover that ended before its promotion.
         var earlier = WasLeftByForce(from) ? Timeline.Unknown : LeftByForce;
         return this with { Highest = next, LeftByForce = isForced ? from : earlier };
     }

@@ -233,7 +233,10 @@ public abstract record SqlReading
         public bool HasDamagedWal => NextRecord is { IsValid: false } && !HasReplayedTo(Received);
 
         /// <summary>Returns whether a standby has replayed every complete WAL record before an LSN.</summary>
-        /// <remarks>A record with a damaged length looks incomplete, but no record spans the end of another.</remarks>
+        /// <remarks>
+        /// Received WAL can end inside a record only at a page boundary. At any other LSN, a last record that seems
+        /// incomplete has a damaged length field.
+        /// </remarks>
         public bool HasReplayedTo(Lsn lsn) =>
             Replayed >= lsn || (NextRecord is { IsValid: false } next && next.End >= lsn && !lsn.IsKnownRecordEnd);
 

@@ -71,7 +71,7 @@ internal sealed class ReplayConflictResolver(ServerContext context, ServerMonito
 
             // This file overrides all others, and the agent removes its recovery settings whenever it writes those.
             var path = PostgresConfFile.GetAutoConfPath(context.DataDirectory);
-            await File.AppendAllTextAsync(path, "", cancellationToken); // The file is optional.
+            await File.AppendAllTextAsync(path, "", cancellationToken); // Creates the file if it is missing.
             var content = await File.ReadAllBytesAsync(path, cancellationToken);
             if (!content.EndsWith(NoDelay))
             {

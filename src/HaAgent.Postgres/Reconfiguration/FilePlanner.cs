@@ -16,7 +16,8 @@ namespace HaAgent.Postgres.Reconfiguration;
 /// </summary>
 internal sealed class FilePlanner(ServerContext context)
 {
-    /// <summary>No member's name contains a slash. This comes first, because PostgreSQL truncates long names.</summary>
+    /// <summary>Marks the <c>application_name</c> of a standby that must not confirm synchronous commits.</summary>
+    /// <remarks>No member's name contains a slash. A suffix could be lost, as PostgreSQL truncates the name.</remarks>
     public const string UnverifiedPrefix = "unverified/";
 
     private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);

@@ -254,9 +254,10 @@ internal sealed class ServerContext : IDisposable
 
     /// <summary>Returns the <c>restore_command</c> of the agent's settings or the server's files, or null.</summary>
     public string? FindRestoreCommand() =>
-        Configuration.RecoveryConf.GetValueOrDefault("restore_command")
-        ?? HistoryFilter.FindFilteredCommand(ReadConfFiles())
-        ?? ReadConfFiles().FindEffective("restore_command")?.Value;
+        Configuration.RecoveryConf.GetValueOrDefault("restore_command") ?? FindRestoreCommand(ReadConfFiles());
+
+    private static string? FindRestoreCommand(List<ConfSetting> settings) =>
+        HistoryFilter.FindFilteredCommand(settings) ?? settings.FindEffective("restore_command")?.Value;
 
     /// <summary>Returns whether the data directory is a backup whose recovery has not begun.</summary>
     public bool HasBackupLabel() => File.Exists(Path.Combine(DataDirectory, DataDirectoryReader.BackupLabel));

@@ -326,7 +326,8 @@ internal sealed class JobRunner(
         CancellationToken cancellationToken
     )
     {
-        // A mount can stop the server and replace its files. The result would then mix two data directories.
+        // Mounting a file system on the data directory stops the server and replaces its files. The result would then
+        // combine facts from two data directories.
         var wasRunning = postgres.Latest.IsRunning;
         var result = await Data.CheckDivergenceAsync(check.Leader, cancellationToken);
         return wasRunning && !postgres.Latest.IsRunning

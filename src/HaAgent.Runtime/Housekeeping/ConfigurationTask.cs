@@ -65,7 +65,8 @@ internal static class ConfigurationTask
             view.IsDcsUnavailable()
             || (view.IsLeaderless() && view.State is { Server.AppliedConfiguration: null, CatchUp: null });
 
-        // A candidate runs no comparison and keeps its upstream server, but needs its own application_name back.
+        // A switchover candidate does not compare timelines (rule R30). If it streams as "unverified/NAME", it must
+        // still be reconfigured, or it could never become a synchronous standby.
         var isConnected =
             view.State.Server.AppliedConfiguration?.Follow is { MayHaveDiverged: true } && sql.IsStreaming;
         var awaitsComparison = RepairRules.MustCompareFirst(view) && !(isConnected && view.IsRequestedCandidate());

@@ -266,7 +266,8 @@ internal static class RepairRules
             return null;
         }
 
-        // The file alone proves nothing. A second comparison runs only if the replica keeps failing to stream.
+        // A replica can have the history file of an abandoned timeline without having chosen it as its recovery target.
+        // So wait for a second comparison, which runs if the replica keeps failing to stream.
         var isStuck = last.At > foundAt && view.State.Divergence.NotStreamingSince is not null;
         var needsRestart = view.Postgres.Process is ServerProcess.Running running && running.Since <= foundAt;
         return isStuck && needsRestart

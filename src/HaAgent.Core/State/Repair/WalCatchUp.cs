@@ -18,7 +18,7 @@ public sealed record WalCatchUp(NodeName Leader, Lsn Until, Instant ProgressAt)
     public Lsn Position { get; private init; }
 
     /// <summary>The factor by which retries are slowed down, because it may be that no member has the WAL.</summary>
-    /// <remarks>Without a leader, all clients wait for the next attempt.</remarks>
+    /// <remarks>There is no backoff without a leader, because it would prolong the outage.</remarks>
     internal int BackoffFactor => Leader.IsNone ? 1 : Math.Min(FailedAttempts + 1, MaxBackoffFactor);
 
     /// <returns>The new state, or null if the replica has caught up.</returns>
