@@ -22,8 +22,6 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    private PidFd? _renamedReceiver;
-
     public ServerTlsFiles TlsFiles { get; } = new(context);
 
     /// <summary>
@@ -85,6 +83,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     )
     {
         var (isReloadPending, reloaded) = (false, false);
+        PidFd? renamedReceiver = null;
         SqlSession? session = null;
         try
         {
@@ -93,7 +92,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 ? await TryConnectAsync(cancellationToken)
                 : (null, null, null, "");
             var filePlan = await PlanFilesAsync(plan, catalog, source, cancellationToken);
-            isReloadPending = WriteFilesAndTrackName(filePlan) || plan.Force;
+            isReloadPending = WriteFiles(filePlan, out renamedReceiver) || plan.Force;
             isReloadPending |= TlsFiles.Refresh();
             if (!HasPostmaster())
             {
@@ -138,7 +137,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 await RequestReloadAsync();
             }
 
-            EndRenamedWalReceiver();
+            EndWalReceiver(renamedReceiver);
             if (session is not null)
             {
                 await session.DisposeAsync();
@@ -146,16 +145,18 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         }
     }
 
-    private bool HasUnverifiedName()
+    private string ReadApplicationName()
     {
         try
         {
             var connInfo = context.ReadConfFiles().FindEffective("primary_conninfo")?.Value ?? "";
-            return connInfo.Contains(FilePlanner.UnverifiedPrefix, StringComparison.Ordinal);
+            return Array.Find(connInfo.Split(' '), option =>
+                option.StartsWith("application_name=", StringComparison.Ordinal)
+            ) ?? "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false; // An unreadable file must not prevent its own repair.
+            return ""; // An unreadable file must not prevent its own repair.
         }
     }
 
@@ -164,19 +165,21 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     /// A receiver that is between two timelines during a reload keeps its connection, although
     /// <c>pg_stat_wal_receiver</c> shows the new options. It could then never confirm a commit.
     /// </remarks>
-    private void EndRenamedWalReceiver()
+    private static void EndWalReceiver(PidFd? receiver)
     {
-        using var receiver = Interlocked.Exchange(ref _renamedReceiver, null);
         receiver?.Send(PidFd.SigTerm);
+        receiver?.Dispose();
     }
 
-    private bool WriteFilesAndTrackName(FilePlan plan)
+    private bool WriteFiles(FilePlan plan, out PidFd? renamedReceiver)
     {
-        var wasUnverified = HasUnverifiedName();
+        renamedReceiver = null;
+        var previousName = ReadApplicationName();
         var isChanged = WriteFiles(plan);
-        if (isChanged && wasUnverified != HasUnverifiedName())
+        var name = isChanged ? ReadApplicationName() : previousName;
+        if (name != previousName && name.Length > 0 && previousName.Length > 0)
         {
-            _renamedReceiver = context
+            renamedReceiver = context
                 .Postmaster.GetChildren()
                 .Where(child => BackendTitle.IsWalReceiver(child.Title, context.Options.Scope))
                 .Select(child => PidFd.TryOpen(child.Pid))

@@ -18,7 +18,7 @@ internal sealed class FilePlanner(ServerContext context)
 {
     /// <summary>Marks the <c>application_name</c> of a standby that must not confirm synchronous commits.</summary>
     /// <remarks>No member's name contains a slash. A suffix could be lost, as PostgreSQL truncates the name.</remarks>
-    public const string UnverifiedPrefix = "unverified/";
+    private const string UnverifiedPrefix = "unverified/";
 
     private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);
 
