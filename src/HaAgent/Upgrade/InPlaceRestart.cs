@@ -130,7 +130,8 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         var previous = DcsSections.Require(configuration.Root).Section;
         changes.AddRange(
             section
-                .Where(entry => !JsonNode.DeepEquals(entry.Value, previous[entry.Key]))
+                .Concat(previous)
+                .Where(entry => !JsonNode.DeepEquals(section[entry.Key], previous[entry.Key]))
                 .Select(entry => $"{name}.{entry.Key}")
         );
         if (otherChange is not null || changes.Count == 0)
