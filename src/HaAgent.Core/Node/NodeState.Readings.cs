@@ -239,8 +239,11 @@ public sealed partial record NodeState
                 };
 
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
-                var isReleased = Operation is Switchover { Step: SwitchoverStep.Released };
-                var hasHandedOver = directory.State == ControlState.ShutDown && isReleased;
+                var handedOverTo =
+                    directory.State == ControlState.ShutDown
+                    && Operation is Switchover { Step: SwitchoverStep.Released } switchover
+                        ? switchover.OnlyCandidate
+                        : Divergence.HandedOverTo;
 
                 // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
                 // timeline that the agent last saw if that one is higher.
@@ -248,7 +251,7 @@ public sealed partial record NodeState
                 {
                     Divergence = Divergence.WithPrimaryTimeline(
                         Timeline.Max(Divergence.LastPrimaryTimeline, directory.Checkpoint.Timeline),
-                        hasHandedOver || Divergence.HasHandedOver
+                        handedOverTo
                     ),
                 };
 

@@ -314,8 +314,10 @@ internal static class NodeViewExtensions
         var isCompared =
             divergence.CompatibleWith.Leader == view.LeaderName()
             && divergence.CompatibleWith.Number > divergence.LastPrimaryTimeline;
+        var hasLeaderAllWal = !divergence.HandedOverTo.IsNone && divergence.HandedOverTo == view.LeaderName();
         var isUncheckedFormerPrimary =
-            divergence is { MayHaveUnreplicatedWal: true, HasHandedOver: false, State: not RewindState.Done }
+            divergence is { MayHaveUnreplicatedWal: true, State: not RewindState.Done }
+            && !hasLeaderAllWal
             && !isCompared;
         return view.HasDiverged()
             || isUncheckedFormerPrimary

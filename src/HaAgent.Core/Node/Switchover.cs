@@ -50,6 +50,9 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     public ImmutableArray<NodeName> StreamingMembers { get; internal init; } = [];
 
     /// <summary>Patroni's label for this operation.</summary>
+    /// <summary>The only member that can confirm the receipt of all WAL; none if there are several.</summary>
+    public NodeName OnlyCandidate => Candidate.IsNone && StreamingMembers is [var only] ? only : Candidate;
+
     public override string Label => "switchover: demote";
 
     public override Instant? ShutdownCompletedAt => ShutDownAt;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Cluster;
@@ -32,21 +33,21 @@ public sealed record TimelineNumbers(
     public static readonly TimelineNumbers None = new(default, default, NodeName.None, default, DcsVersion.Absent);
 
     /// <summary>
-    /// The last timeline that the cluster has left by a manual failover to a member that was not known to have every
-    /// synchronous commit; unknown if there is none.
+    /// The timelines that the cluster has left by a manual failover to a member that was not known to have every
+    /// synchronous commit.
     /// </summary>
-    public Timeline LeftByForce { get; init; }
+    public ImmutableSortedSet<Timeline> LeftByForce { get; init; } = [];
 
     /// <summary>Returns whether WAL after the switch point of this timeline may hold acknowledged commits.</summary>
-    public bool WasLeftByForce(Timeline timeline) => timeline.IsKnown && timeline == LeftByForce;
+    public bool WasLeftByForce(Timeline timeline) => LeftByForce.Contains(timeline);
 
     /// <summary>Returns the record with the reservation for a promotion from one timeline to another.</summary>
-    public TimelineNumbers Reserve(Timeline from, Timeline next, bool isForced)
-    {
-        // A mark on this timeline is taken to be from a forced failover that ended before its promotion.
-        var earlier = WasLeftByForce(from) ? Timeline.Unknown : LeftByForce;
-        return this with { Highest = next, LeftByForce = isForced ? from : earlier };
-    }
+    public TimelineNumbers Reserve(Timeline from, Timeline next, bool isForced) =>
+        this with
+        {
+            Highest = next,
+            LeftByForce = isForced && from.IsKnown ? LeftByForce.Add(from) : LeftByForce,
+        };
 
     /// <summary>
     /// Returns whether this record describes the timeline that starts at the last line of <c>/history</c>. The result

@@ -61,7 +61,7 @@ internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
 
         var isCurrent =
             lines.IsEmpty || (stored.Current == timeline && stored.Leader == view.Self && stored.Highest >= timeline);
-        if (isCurrent && !IsUnreadable(view, DcsRecord.Timelines))
+        if (isCurrent && !stored.WasLeftByForce(timeline) && !IsUnreadable(view, DcsRecord.Timelines))
         {
             return WriteOutcome.Written;
         }
@@ -73,7 +73,8 @@ internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
         var value = TimelineNumbersRecord.Write(
             new TimelineNumbers(highest, timeline, view.Self, parent, stored.Version)
             {
-                LeftByForce = stored.LeftByForce,
+                // A forced failover can end before its promotion, after which the old primary continues.
+                LeftByForce = stored.LeftByForce.Remove(timeline),
             }
         );
         return await dcs.WriteAsync(DcsRecord.Timelines, value, stored.Version, deadline, cancellationToken);

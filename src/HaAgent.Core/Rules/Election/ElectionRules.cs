@@ -143,8 +143,17 @@ internal static class ElectionRules
     // A request overrides the comparison of WAL positions, but not the protections against a second primary.
     private static Decision? DelayRequestedCandidate(NodeView view) =>
         MaySkipElection(view)
-            ? PollLeaderAfterEarlyExpiry(view) ?? WaitForReclaim(view) ?? PollReportedPrimaries(view)
+            ? PollLeaderAfterEarlyExpiry(view)
+                ?? WaitForReclaim(view)
+                ?? PollReportedPrimaries(view)
+                ?? PollVoters(view)
             : null;
+
+    /// <summary>
+    /// A manual failover needs no votes. But without them it counts as forced, and the old primary is not rewound.
+    /// </summary>
+    private static Decision? PollVoters(NodeView view) =>
+        SyncElection.CountMissingVotes(view) > 0 ? CollectPeerPositions(view) : null;
 
     /// <summary>
     /// Polls each member again whose last response showed a primary. Otherwise that response would expire, and this
@@ -438,7 +447,8 @@ internal static class ElectionRules
             return LockOrigin.ManualFailover;
         }
 
-        var hasEveryCommit = sync.Quorum == 0 && sync.Lists(view.Self) && !Eligibility.FindDataObstacles(view).Any();
+        var isElectable = sync.Quorum == 0 ? sync.Lists(view.Self) : SyncElection.CountMissingVotes(view) == 0;
+        var hasEveryCommit = isElectable && !Eligibility.FindDataObstacles(view).Any();
         return hasEveryCommit ? LockOrigin.ManualFailover : LockOrigin.ForcedFailover;
     }
 

@@ -45,8 +45,10 @@ public sealed record DivergenceState
     /// <summary>Whether the server was a primary and may have WAL that the new primary lacks.</summary>
     public bool MayHaveUnreplicatedWal { get; internal init; }
 
-    /// <summary>Whether the server's last time as primary has ended with a clean shutdown for a switchover.</summary>
-    public bool HasHandedOver { get; private init; }
+    /// <summary>
+    /// The candidate that had all WAL when this server was last shut down for a switchover; none if that is unknown.
+    /// </summary>
+    public NodeName HandedOverTo { get; private init; }
 
     /// <summary>
     /// Since when this replica has been unable to stream from a running primary; null if there is no such failure. The
@@ -91,12 +93,12 @@ public sealed record DivergenceState
     internal DivergenceState WithDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
 
     /// <summary>Records that the server is primary on the given timeline.</summary>
-    internal DivergenceState WithPrimaryTimeline(Timeline timeline, bool hasHandedOver = false) =>
+    internal DivergenceState WithPrimaryTimeline(Timeline timeline, NodeName handedOverTo = default) =>
         this with
         {
             LastPrimaryTimeline = timeline,
             MayHaveUnreplicatedWal = true,
-            HasHandedOver = hasHandedOver,
+            HandedOverTo = handedOverTo,
         };
 
     /// <summary>

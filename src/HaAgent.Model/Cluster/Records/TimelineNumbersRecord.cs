@@ -15,7 +15,6 @@ public static class TimelineNumbersRecord
         FieldRule.TimelineId("highest"),
         FieldRule.TimelineId("current"),
         FieldRule.TimelineId("parent"),
-        FieldRule.TimelineId("left_by_force"),
         FieldRule.Lsn("from"),
         FieldRule.ShortText("leader"),
     ];
@@ -31,7 +30,10 @@ public static class TimelineNumbersRecord
                 key.Version
             )
             {
-                LeftByForce = record.GetTimeline("left_by_force"),
+                LeftByForce =
+                [
+                    .. record.GetItems("left_by_force").Select(id => id.GetTimeline()).Where(id => id.IsKnown),
+                ],
             }
             : lastGood with
             {
@@ -49,9 +51,9 @@ public static class TimelineNumbersRecord
             ["parent"] = numbers.Parent.Timeline.Value,
             ["from"] = numbers.Parent.Lsn.Value,
         };
-        if (numbers.LeftByForce.IsKnown)
+        if (!numbers.LeftByForce.IsEmpty)
         {
-            record["left_by_force"] = numbers.LeftByForce.Value;
+            record["left_by_force"] = new JsonArray([.. numbers.LeftByForce.Select(id => JsonValue.Create(id.Value))]);
         }
 
         return JsonText.Compact(record);
