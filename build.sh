@@ -175,7 +175,7 @@ find_missing_packages() {
   # The terminator ";;&" continues with the next patterns, because most verbs need several groups of packages.
   case "$* " in
     *' --help '* | *' -h '*) ;;
-    'test --all '* | 'e2e '* | 'integration '* | *zookeeper*) need_zookeeper ;;&
+    'test --all '* | 'e2e '* | 'integration '* | 'mutants '* | *zookeeper*) need_zookeeper ;;&
     'package '*) need_packaging_tools "$@" ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
@@ -190,7 +190,7 @@ find_missing_packages() {
     'test --all '* | 'e2e '* | 'postgres '* | 'bench operations '*) need patchelf patchelf ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;
     'soak watchdog '*) need_virtual_machine ;;
-    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
+    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '* | 'mutants '*) need_cluster && need_test_tools ;;
   esac
 }
 

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
@@ -34,6 +35,15 @@ public class ReplicaRuleTests
                 .AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers)
                 .Peers.Select(peer => peer.Name.Value)
         );
+
+    [Fact]
+    public void PollIsStale_WhenItBeganBeforeTheLossOfTheLeader()
+    {
+        var polled = Given.Replica().WithLeaderLost().WithUnreachablePeer("a").WithUnreachablePeer("c");
+
+        Assert.True(Candidates.IsFresh(polled, new("c"), since: Given.Now));
+        Assert.False(Candidates.IsFresh(polled, new("c"), since: Given.Now + TimeSpan.FromMilliseconds(1)));
+    }
 
     [Fact]
     public void PollsOnlyOldLeader_WhenLeaseExpiredEarly() =>
