@@ -106,6 +106,9 @@ public sealed class AdviceCommands(string scope, NodeName member)
     /// <param name="value">The YAML text of the value. <c>null</c> removes the setting.</param>
     public string SetSetting(string name, string value) => Ctl("edit-config", "-s", $"{name}={value}");
 
+    /// <summary>For a change that <c>edit-config</c> refuses without <c>--force</c>.</summary>
+    public string ForceSetting(string name, string value) => Ctl("edit-config", "-s", $"{name}={value}", "--force");
+
     /// <inheritdoc cref="SetSetting"/>
     public string SetParameter(string name, string value) => Ctl("edit-config", "-p", $"{name}={value}");
 

@@ -121,7 +121,7 @@ internal static class NodeProblem
                 "WAL is not archived, because this cluster was created from a backup and has its source's archive",
                 evidence: null,
                 "Configure another archive, or make sure that the source is gone. Then resume archiving and take a backup.",
-                commands.SetSetting(ArchiveSchema.IsSuspended.Path, "false") + " --force"
+                commands.ForceSetting(ArchiveSchema.IsSuspended.Path, "false")
             );
         }
 
