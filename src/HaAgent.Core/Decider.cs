@@ -85,7 +85,7 @@ public static class Decider
         new(
             "Bootstrap",
             "These rules apply while this node is creating a new cluster.",
-            view => view.State.Operation is Bootstrap,
+            view => view.State.Procedure is Bootstrap,
             BootstrapRules.All
         ),
         new(
@@ -100,13 +100,13 @@ public static class Decider
         new(
             "Restart",
             "These rules apply during a restart that an operator has requested.",
-            view => view.State.Operation is Restart,
+            view => view.State.Procedure is Restart,
             RestartRules.All
         ),
         new(
             "Reinitialization",
             "These rules apply while the data directory is being replaced at an operator's request.",
-            view => view.State.Operation is Reinitialization,
+            view => view.State.Procedure is Reinitialization,
             ReinitializationRules.All
         ),
         new(
@@ -124,7 +124,7 @@ public static class Decider
         new(
             "Handover",
             "These rules apply during a switchover, after the primary has shut down.",
-            view => view.State.Operation is Switchover,
+            view => view.State.Procedure is Switchover,
             HandoverRules.All
         ),
         new(

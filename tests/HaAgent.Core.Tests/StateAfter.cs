@@ -38,9 +38,9 @@ internal static class StateAfter
         state.Apply(new PeerResponded(reading));
 
     public static NodeState RestartStarted(NodeView view, long requestId, TimeSpan? timeout) =>
-        view.State.Apply(new OperationStarted(Restart.Create(view, requestId, timeout)));
+        view.State.Apply(new ProcedureStarted(Restart.Create(view, requestId, timeout)));
 
     /// <summary>Returns the request ID and the outcome of the last finished restart.</summary>
     public static (long RequestId, RestartOutcome? Outcome) GetLastRestart(this NodeState state) =>
-        state.LastOperation is Restart restart ? (restart.RequestId, restart.Outcome) : default;
+        state.LastProcedure is Restart restart ? (restart.RequestId, restart.Outcome) : default;
 }

@@ -110,9 +110,9 @@ internal sealed class StateOverrides
     {
         set => Add(s => s with { Server = s.Server with { IsStopExpected = value } });
     }
-    public Operation? Operation
+    public Procedure? Procedure
     {
-        set => Add(s => s with { Operation = value });
+        set => Add(s => s with { Procedure = value });
     }
     public ClusterState? LastWithLeader
     {

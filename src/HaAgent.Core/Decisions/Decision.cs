@@ -79,8 +79,8 @@ public abstract record Decision
     /// <summary>Start a long-running job on the local server.</summary>
     public sealed record StartJob(JobSpec Job, Reason Reason) : Decision(Reason)
     {
-        /// <summary>The multi-step operation, such as a restart, that starts with this job; null if none.</summary>
-        public Operation? NewOperation { get; init; }
+        /// <summary>The multi-step procedure, such as a restart, that starts with this job; null if none.</summary>
+        public Procedure? NewProcedure { get; init; }
     }
 
     /// <summary>Send SIGKILL to a hung server, so that the job that is stopping it can end.</summary>

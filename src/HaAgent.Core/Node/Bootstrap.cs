@@ -6,13 +6,13 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// The operation in which the node that holds the initialize key creates a new cluster. The operation lasts from initdb
+/// The procedure in which the node that holds the initialize key creates a new cluster. The procedure lasts from initdb
 /// until the node sends its first request for the leader lock.
 /// </summary>
 /// <remarks>
 /// The first member of a standby cluster takes a base backup of the remote primary instead of running initdb.
 /// </remarks>
-public sealed record Bootstrap : Operation
+public sealed record Bootstrap : Procedure
 {
     public BootstrapStep Step { get; internal init; }
 
@@ -30,7 +30,7 @@ public sealed record Bootstrap : Operation
         return view.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
     }
 
-    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
+    internal override Procedure? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             JobEnded { Job: JobSpec.Bootstrap or JobSpec.BaseBackup } ended => HasSucceeded(ended)

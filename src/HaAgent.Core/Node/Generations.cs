@@ -56,7 +56,7 @@ internal static class Generations
             && (last.IsRunning || !last.HasFinished(StepAction.StartPrimary));
         return view.Postgres.Directory is DataDirectory.Empty
             && view.IsStoppedAndIdle()
-            && (!isLeftToOperation || view.State.Operation is { ReplacesData: true });
+            && (!isLeftToOperation || view.State.Procedure is { ReplacesData: true });
     }
 
     /// <summary>

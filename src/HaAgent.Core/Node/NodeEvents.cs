@@ -35,9 +35,9 @@ public sealed record LoopWoken(Instant At, bool IsShutdownRequested, bool IsName
 public sealed record ShutdownStarted : NodeEvent;
 
 /// <summary>
-/// A multi-step operation, such as a switchover or a restart, has started. It replaces any operation in progress.
+/// A multi-step procedure, such as a switchover or a restart, has started. It replaces any procedure in progress.
 /// </summary>
-public sealed record OperationStarted(Operation Operation) : NodeEvent;
+public sealed record ProcedureStarted(Procedure Procedure) : NodeEvent;
 
 /// <summary>A restart has been scheduled or, if the plan is null, the scheduled restart has been removed.</summary>
 public sealed record RestartScheduled(ScheduledRestart? Plan) : NodeEvent;

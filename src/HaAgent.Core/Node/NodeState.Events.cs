@@ -19,10 +19,10 @@ public sealed partial record NodeState
     public NodeState Apply(NodeEvent nodeEvent)
     {
         var state = DispatchEvent(nodeEvent);
-        return state.Operation?.Apply(nodeEvent, state) switch
+        return state.Procedure?.Apply(nodeEvent, state) switch
         {
-            { IsFinished: true } ended => state with { Operation = null, LastOperation = ended },
-            var operation => state with { Operation = operation },
+            { IsFinished: true } ended => state with { Procedure = null, LastProcedure = ended },
+            var procedure => state with { Procedure = procedure },
         };
     }
 
@@ -47,10 +47,10 @@ public sealed partial record NodeState
             },
             RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record) },
             ShutdownStarted => this with { IsShutdownRequested = true },
-            OperationStarted started => this with
+            ProcedureStarted started => this with
             {
-                Operation = started.Operation,
-                Server = started.Operation.IsOperatorRequested ? Server.WithoutAnyBackoff() : Server,
+                Procedure = started.Procedure,
+                Server = started.Procedure.IsOperatorRequested ? Server.WithoutAnyBackoff() : Server,
             },
             RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
             _ => null,

@@ -81,7 +81,7 @@ public sealed partial record NodeState
             },
 
             // A failed bootstrap is cleaned up immediately, without a backoff.
-            _ when Operation is { CreatesCluster: true } => this,
+            _ when Procedure is { CreatesCluster: true } => this,
             JobResult.Started failed => RecordStartFailure(asPrimary: false, failed.Detail, ended.At)
                 .RecordRepairFailure(ended.At),
             JobResult.Failed => this with

@@ -105,7 +105,7 @@ public sealed partial record NodeState
     {
         var isAgentExiting = IsShutdownRequested && !view.Settings.Pause;
         return view.IsRunning()
-            && (isAgentExiting || Operation is { WillStopServer: true } || !WantedSlots.GetSlotsToCopy(view).IsEmpty);
+            && (isAgentExiting || Procedure is { WillStopServer: true } || !WantedSlots.GetSlotsToCopy(view).IsEmpty);
     }
 
     /// <summary>Initializes the state from the server that the agent finds at startup.</summary>
@@ -241,7 +241,7 @@ public sealed partial record NodeState
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
                 var handedOverTo =
                     directory.State == ControlState.ShutDown
-                    && Operation is Switchover { Step: SwitchoverStep.Released } switchover
+                    && Procedure is Switchover { Step: SwitchoverStep.Released } switchover
                         ? switchover.OnlyCandidate
                         : Divergence.HandedOverTo;
 

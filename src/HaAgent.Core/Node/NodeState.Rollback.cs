@@ -155,7 +155,7 @@ public sealed partial record NodeState
     {
         // A cluster that is bootstrapped from a backup has the system identifier of the old one, but not its history.
         var isBootstrapRunning =
-            Operation is { CreatesCluster: true } || view.Cluster is { Initialize: "", Leader: null };
+            Procedure is { CreatesCluster: true } || view.Cluster is { Initialize: "", Leader: null };
         if (isBootstrapRunning && view.Postgres.Directory is DataDirectory.Empty)
         {
             return this with { Data = new() };

@@ -63,11 +63,11 @@ public sealed partial record NodeState
     public WalSenderProgress WalSenders { get; internal init; } = WalSenderProgress.None;
     public HousekeepingState Housekeeping { get; internal init; } = new();
 
-    /// <summary>The multi-step operation in progress, or null.</summary>
-    public Operation? Operation { get; internal init; }
+    /// <summary>The multi-step procedure in progress, or null.</summary>
+    public Procedure? Procedure { get; internal init; }
 
-    /// <summary>The last operation that finished with a result.</summary>
-    public Operation? LastOperation { get; internal init; }
+    /// <summary>The last procedure that finished with a result.</summary>
+    public Procedure? LastProcedure { get; internal init; }
 
     /// <summary>
     /// The version of the <c>/failover</c> key for which a switchover was last attempted. The same request is not

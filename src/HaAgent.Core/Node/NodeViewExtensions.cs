@@ -126,7 +126,7 @@ internal static class NodeViewExtensions
     /// exited yet.
     /// </summary>
     public static bool IsExitingForHandover(this NodeView view) =>
-        view.State.Operation?.ShutdownCompletedAt is { } downAt
+        view.State.Procedure?.ShutdownCompletedAt is { } downAt
         && view.Postgres.Process is ServerProcess.Running { Since: var since }
         && since < downAt;
 
@@ -162,7 +162,7 @@ internal static class NodeViewExtensions
         && view.Directory() is { IsUnfinished: false }
         && view.GetHold() is null
         && !view.IsDcsFromBeforeUpgrade()
-        && view.State.Operation is not { CreatesCluster: true };
+        && view.State.Procedure is not { CreatesCluster: true };
 
     /// <summary>
     /// Returns whether the system identifier in the DCS differs from that of the local data directory.

@@ -16,7 +16,7 @@ public static class PublishedState
             return PostgresState.Stopped;
         }
 
-        if (view.State.Operation?.GetPublishedState(view) is { } published)
+        if (view.State.Procedure?.GetPublishedState(view) is { } published)
         {
             return published;
         }
@@ -49,7 +49,7 @@ public static class PublishedState
             return view.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
         }
 
-        if (view.State.Operation?.GetPublishedRole(view) is { } published)
+        if (view.State.Procedure?.GetPublishedRole(view) is { } published)
         {
             return published;
         }
@@ -80,7 +80,7 @@ public static class PublishedState
 
     private static PostgresState GetStateWhileRunning(NodeView view)
     {
-        if (view.State.Server.IsBeingFenced || view.State.Operation?.ShutdownCompletedAt is not null)
+        if (view.State.Server.IsBeingFenced || view.State.Procedure?.ShutdownCompletedAt is not null)
         {
             return PostgresState.Stopping;
         }
@@ -135,7 +135,7 @@ public static class PublishedState
             return PostgresState.StartFailed;
         }
 
-        var isStopExpected = view.State.Server.IsStopExpected || view.State.Operation?.ShutdownCompletedAt is not null;
+        var isStopExpected = view.State.Server.IsStopExpected || view.State.Procedure?.ShutdownCompletedAt is not null;
         var hasCrashed = view.State.Server.HasResponded && !isStopExpected && !HasShutDownCleanly(view);
         return hasCrashed ? PostgresState.Crashed : PostgresState.Stopped;
     }

@@ -17,9 +17,9 @@ namespace HaAgent.Core.Node;
 /// True if the switchover takes place because the agent is exiting, rather than because of a request.
 /// </param>
 /// <remarks>
-/// docs/operate/operations.md describes the procedure, and docs/safety/guarantees.md explains why no commit is lost.
+/// docs/operate/procedures.md describes the procedure, and docs/safety/guarantees.md explains why no commit is lost.
 /// </remarks>
-public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operation
+public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Procedure
 {
     public SwitchoverStep Step { get; internal init; }
 
@@ -49,7 +49,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     /// <summary>The members that were streaming from the server when it stopped.</summary>
     public ImmutableArray<NodeName> StreamingMembers { get; internal init; } = [];
 
-    /// <summary>Patroni's label for this operation.</summary>
+    /// <summary>Patroni's label for this procedure.</summary>
     /// <summary>The only member that can confirm the receipt of all WAL; none if there are several.</summary>
     public NodeName OnlyCandidate => Candidate.IsNone && StreamingMembers is [var only] ? only : Candidate;
 
@@ -64,7 +64,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     public override PostgresRole? GetPublishedRole(NodeView view) =>
         Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
 
-    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
+    internal override Procedure? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             JobEnded { Job: JobSpec.StopForHandover, Result: JobResult.ShutDown down, At: var at } => this with
@@ -88,7 +88,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
             } => null,
             LockReleaseStarted when Step != SwitchoverStep.Stopping => ApplyLockRelease(),
 
-            // The server is becoming an ordinary primary again. End the operation, so that the earlier shutdown does
+            // The server is becoming an ordinary primary again. End the procedure, so that the earlier shutdown does
             // not exempt the server from fencing.
             AboutToBecomeWritable => null,
             Observed { View: var view } => ApplyReadings(view with { State = state }),

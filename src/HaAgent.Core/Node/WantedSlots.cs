@@ -92,7 +92,7 @@ internal static class WantedSlots
     public static ImmutableArray<PermanentSlot> GetCopyableSlots(NodeView view)
     {
         var slotsToCopy = view.State.Housekeeping.SlotsToCopy;
-        if (slotsToCopy.IsEmpty || view.IsPaused() || view.State.Operation is not null)
+        if (slotsToCopy.IsEmpty || view.IsPaused() || view.State.Procedure is not null)
         {
             return [];
         }

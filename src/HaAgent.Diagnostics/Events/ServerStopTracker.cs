@@ -148,7 +148,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             { Phase: JobPhase.PausingPoolers } => _poolersPausedAt ?? view.At,
             _ => _poolersPausedAt,
         };
-        _restartOrigin = view.State.Operation is Restart ? _restartOrigin : null;
+        _restartOrigin = view.State.Procedure is Restart ? _restartOrigin : null;
     }
 
     private void ReportRestart(NodeView view, ServerStop stop, bool isPrimary, bool isSamePostmaster)

@@ -110,7 +110,7 @@ internal sealed class DcsEffects(
             if (outcome == WriteOutcome.Written)
             {
                 loop.Node.Apply(new BootstrapClaimed());
-                loop.Node.Apply(new OperationStarted(new Bootstrap()));
+                loop.Node.Apply(new ProcedureStarted(new Bootstrap()));
             }
 
             return outcome;
@@ -298,7 +298,7 @@ internal sealed class DcsEffects(
 
         if (release.FinalPosition.IsKnown)
         {
-            var timeline = (view.State.Operation as Switchover)?.Timeline
+            var timeline = (view.State.Procedure as Switchover)?.Timeline
                 ?? MissingWal.GetFinalWal(view)?.Final.Timeline
                 ?? Timeline.Unknown;
             var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);

@@ -130,9 +130,9 @@ internal sealed class DecisionExecutor(
 
     private void StartJob(Decision.StartJob start)
     {
-        if (start.NewOperation is { } operation)
+        if (start.NewProcedure is { } procedure)
         {
-            loop.Node.Apply(new OperationStarted(operation));
+            loop.Node.Apply(new ProcedureStarted(procedure));
         }
 
         handlers.Jobs.Start(start.Job);
@@ -144,7 +144,7 @@ internal sealed class DecisionExecutor(
         if (schedule.Restart)
         {
             loop.Node.Apply(
-                new OperationStarted(Restart.Create(view, requestId: 0, view.State.ScheduledRestart?.Timeout))
+                new ProcedureStarted(Restart.Create(view, requestId: 0, view.State.ScheduledRestart?.Timeout))
             );
         }
     }

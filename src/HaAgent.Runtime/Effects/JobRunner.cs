@@ -12,7 +12,7 @@ using HaAgent.Runtime.Ports;
 namespace HaAgent.Runtime.Effects;
 
 /// <summary>
-/// Runs at most one job at a time on the event loop. A job is a long operation on the local server, such as a start, a
+/// Runs at most one job at a time on the event loop. A job is lengthy work on the local server, such as a start, a
 /// stop or pg_rewind. The runner exposes the job as a <see cref="JobView"/> and reports the job's result.
 /// </summary>
 internal sealed class JobRunner(

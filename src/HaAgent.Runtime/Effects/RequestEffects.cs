@@ -173,10 +173,10 @@ internal sealed class RequestEffects(
     {
         foreach (var pending in queue.GetPending())
         {
-            if (IsAdmittedRestart(pending) && (view.State.Operation as Restart)?.RequestId != pending.Id)
+            if (IsAdmittedRestart(pending) && (view.State.Procedure as Restart)?.RequestId != pending.Id)
             {
                 var restartOutcome =
-                    view.State.LastOperation is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
+                    view.State.LastProcedure is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
                         ? ended
                         : RestartOutcome.Failed;
                 var (outcome, text) = RequestResults.ForRestart(restartOutcome);

@@ -77,7 +77,7 @@ internal sealed partial class WriteProber(
         var before = loop.Node.State.WriteHealth;
         var isNeeded = view.IsRunning() || view.HasLease() || before.HasFault;
         var result =
-            isNeeded && view.State.Operation is not { CreatesCluster: true }
+            isNeeded && view.State.Procedure is not { CreatesCluster: true }
                 ? await loop.Faults.EvaluateAsync(
                     Activity,
                     () => postgres.ProbeWritesAsync(Now + WriteHealth.RoundTime),

@@ -25,7 +25,7 @@ internal static class CallbackPlanner
             : null;
 
         // The role is not known until the bootstrap has created the first leader lock.
-        if (view.State.Operation is Bootstrap || view.State.Leadership.PendingDcsRequest == DcsRequest.ForceAcquiring)
+        if (view.State.Procedure is Bootstrap || view.State.Leadership.PendingDcsRequest == DcsRequest.ForceAcquiring)
         {
             return (reported, null);
         }
@@ -148,7 +148,7 @@ internal static class CallbackPlanner
     }
 
     private static bool IsRestartInProgress(NodeView view, CallbackState reported) =>
-        view.State.Operation is Restart
+        view.State.Procedure is Restart
         || (
             reported.IsRestarting
             && view.Postgres.Process is ServerProcess.Running { Pid: var pid }

@@ -18,7 +18,7 @@ internal static class ConfigurationTask
         var isBlockedByJob = view.Job is not null && !IsJobWaitingForStandby(view);
         var isChangingRole =
             view.State.Server.IsBeingFenced
-            || view.State.Operation is Switchover
+            || view.State.Procedure is Switchover
             || view.State.Server.IsPromotionIssued;
         if (isBlockedByJob || isChangingRole || view.Postgres.Process is not ServerProcess.Running server)
         {
@@ -90,7 +90,7 @@ internal static class ConfigurationTask
     /// </summary>
     private static HousekeepingTask.ApplyConfiguration? GetRepair(NodeView view, ServerProcess.Running server)
     {
-        if (!view.IsTick || view.State.Operation is Bootstrap || FindRoleOnDisk(view) is not { } role)
+        if (!view.IsTick || view.State.Procedure is Bootstrap || FindRoleOnDisk(view) is not { } role)
         {
             return null;
         }

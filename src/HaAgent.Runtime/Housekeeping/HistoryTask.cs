@@ -22,7 +22,7 @@ internal static class HistoryTask
     /// election, to check whether it has WAL on the old timeline beyond the switch point.
     /// </summary>
     public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
-        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }
+        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }
             ? GetWriteIfOutdated(view, timeline)
             : null;
 

@@ -181,7 +181,7 @@ internal static class NodeProblem
         }
 
         // A restored backup is in recovery during a bootstrap, but is no candidate in an election.
-        var isCandidate = view.IsReplica() && view.State.Operation is not { CreatesCluster: true };
+        var isCandidate = view.IsReplica() && view.State.Procedure is not { CreatesCluster: true };
         return isCandidate && view.IsLeaderless() && !view.IsPaused() ? FindElectionBlocker(view) : null;
     }
 

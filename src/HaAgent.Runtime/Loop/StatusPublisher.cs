@@ -103,7 +103,7 @@ internal sealed class StatusPublisher(
                 ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
             ) ?? "",
             Job = view.Job?.Label,
-            HasOperation = view.State.Operation is not null,
+            HasProcedure = view.State.Procedure is not null,
             Guard = view.Guard,
             View = view,
             Pooler = view.Pooler,
@@ -182,7 +182,7 @@ internal sealed class StatusPublisher(
 
     private static Instant GetLeaderUntil(NodeView view)
     {
-        if (view.State.Operation is Switchover { Step: SwitchoverStep.Released } || view.State.Server.IsBeingFenced)
+        if (view.State.Procedure is Switchover { Step: SwitchoverStep.Released } || view.State.Server.IsBeingFenced)
         {
             return Instant.Zero;
         }

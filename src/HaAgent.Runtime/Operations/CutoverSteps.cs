@@ -278,7 +278,7 @@ public sealed class CutoverSteps(
             {
                 await Task.Delay(LocalMember.PollInterval, clock, cancellationToken);
                 hasNewData = HasJoined(member.Status);
-            } while (!hasNewData && member.Status.View?.State.Operation is { ReplacesData: true });
+            } while (!hasNewData && member.Status.View?.State.Procedure is { ReplacesData: true });
         }
 
         await member.CatchUpAsync(operation, cancellationToken);

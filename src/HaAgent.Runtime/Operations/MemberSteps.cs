@@ -162,7 +162,7 @@ public sealed class MemberSteps(LocalMember member, IServerRestarts restarts)
     }
 
     private static bool IsConfigured(NodeStatus status) =>
-        status is { State: PostgresState.Running, HasOperation: false, Postgres.Process: ServerProcess.Running server }
+        status is { State: PostgresState.Running, HasProcedure: false, Postgres.Process: ServerProcess.Running server }
         && status.View?.State.Server.AppliedConfiguration is { WasWithoutSql: false } applied
         && (applied.Pid, applied.SettingsVersion) == (server.Pid, status.Settings.ConfigGeneration);
 }

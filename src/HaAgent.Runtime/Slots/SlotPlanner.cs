@@ -48,7 +48,7 @@ internal static class SlotPlanner
         view.Settings.UseSlots
         && view.Job is null
         && !view.State.Server.IsBeingFenced
-        && view.State.Operation is not Switchover;
+        && view.State.Procedure is not Switchover;
 
     /// <summary>
     /// On the leader, returns the member slots to retain, each with the time at which its member was last seen. A slot

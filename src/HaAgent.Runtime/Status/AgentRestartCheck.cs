@@ -18,7 +18,8 @@ public static class AgentRestartCheck
         {
             { Cluster: null } => "the DCS is unavailable",
             { Job: { } job } => $"the job \"{job}\" is running",
-            { HasOperation: true } or { Decision: not Decision.Wait } => "an operation is in progress",
+            { HasProcedure: true } or { Decision: not Decision.Wait } =>
+                "the agent is changing the state of PostgreSQL",
 
             // Only this process knows the schedule.
             { ScheduledRestart: not null } => "a restart of PostgreSQL is scheduled",

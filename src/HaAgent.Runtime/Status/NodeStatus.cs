@@ -158,8 +158,8 @@ public sealed record NodeStatus
     /// <summary>The label of the running job, or null.</summary>
     public string? Job { get; init; }
 
-    /// <summary>Whether a multi-step operation, such as a switchover, is in progress on this node.</summary>
-    public bool HasOperation { get; init; }
+    /// <summary>Whether a multi-step procedure, such as a switchover, is in progress on this node.</summary>
+    public bool HasProcedure { get; init; }
 
     /// <summary>
     /// How late each lease renewal was sent, relative to its due time. Covers all renewals since the agent started.

@@ -36,7 +36,7 @@ internal sealed class CheckRunner(
             var situation = DescribeSituation(context);
             var runs = _checks
                 .Where(check =>
-                    !context.Status.HasOperation || check is not { Schedule: CheckSchedule.Rare, HasResult: true }
+                    !context.Status.HasProcedure || check is not { Schedule: CheckSchedule.Rare, HasResult: true }
                 )
                 .Select(check => check.RunIfDueAsync(context, situation));
             await Task.WhenAll(runs)

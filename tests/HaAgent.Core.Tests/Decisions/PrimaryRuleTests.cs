@@ -210,7 +210,7 @@ public class HandoverRuleTests
                             s.With(
                                 new()
                                 {
-                                    Operation = (Switchover)s.Operation! with
+                                    Procedure = (Switchover)s.Procedure! with
                                     {
                                         ShutdownCheckpointEnd = new Lsn(FinalLsn.Value + 120),
                                     },
@@ -245,7 +245,7 @@ public class HandoverRuleTests
                     s.With(
                         new()
                         {
-                            Operation = Given.StoppedSwitchover(
+                            Procedure = Given.StoppedSwitchover(
                                 new("b"),
                                 FinalLsn,
                                 new(1),
@@ -277,7 +277,7 @@ public class HandoverRuleTests
                 s.With(
                     new()
                     {
-                        Operation = Given.StoppedSwitchover(
+                        Procedure = Given.StoppedSwitchover(
                             new("b"),
                             FinalLsn,
                             new(1),

@@ -128,7 +128,7 @@ public class RuleInvariantTests
                 var modified = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    State = view.State.With(new() { IsBeingFenced = false, Operation = null }),
+                    State = view.State.With(new() { IsBeingFenced = false, Procedure = null }),
                 };
                 if (
                     modified.Postgres is { IsRunning: true, InRecovery: false }
@@ -166,8 +166,8 @@ public class RuleInvariantTests
                 var modified = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    // During an operation, the job runner checks for the guard instead of the rules.
-                    State = view.State.With(new() { Operation = null }),
+                    // During a procedure, the job runner checks for the guard instead of the rules.
+                    State = view.State.With(new() { Procedure = null }),
                     Guard = GuardReading.Watching with { MissingSince = view.At },
                 };
                 var decision = Decider.Decide(modified).Decision;
@@ -191,7 +191,7 @@ public class RuleInvariantTests
                         {
                             // A promise is made only without write authority.
                             Authority = new WriteAuthority.None(),
-                            Operation = null,
+                            Procedure = null,
                             Promise = new(new("a"), view.At, view.At + TimeSpan.FromSeconds(10)),
                         }
                     ),
@@ -229,7 +229,7 @@ public class RuleInvariantTests
                 var modified = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    State = view.State.With(new() { IsBeingFenced = false, Operation = null }),
+                    State = view.State.With(new() { IsBeingFenced = false, Procedure = null }),
                 };
                 if (
                     modified.Postgres is { IsRunning: true, InRecovery: false }
@@ -252,7 +252,7 @@ public class RuleInvariantTests
             {
                 // If the agent is exiting during a switchover, the start job enforces the invariant instead of the
                 // rules.
-                var isExitingDuringSwitchover = view.State is { IsShutdownRequested: true, Operation: Switchover };
+                var isExitingDuringSwitchover = view.State is { IsShutdownRequested: true, Procedure: Switchover };
                 if (
                     view.Postgres.Directory is DataDirectory.Initialized { IsDamaged: true }
                     && !view.Postgres.IsRunning

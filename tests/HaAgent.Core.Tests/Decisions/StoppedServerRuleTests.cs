@@ -95,7 +95,7 @@ public class StoppedServerRuleTests
                     s.With(
                         new()
                         {
-                            Operation = Given.StoppedSwitchover(
+                            Procedure = Given.StoppedSwitchover(
                                 new("b"),
                                 Given.DefaultLsn,
                                 new(1),

@@ -158,7 +158,7 @@ public class HandoverStopTests
             )
             .WithState(s =>
                 StateAfter.Job(
-                    s.Apply(new OperationStarted(new Switchover(stop.Candidate, stop.ForShutdown))),
+                    s.Apply(new ProcedureStarted(new Switchover(stop.Candidate, stop.ForShutdown))),
                     HaSettings.Default,
                     stop,
                     NotClean,

@@ -139,7 +139,7 @@ public class CallbackPlannerTests
     public void RunsOnRestartInsteadOfOnStopAndOnStart()
     {
         static NodeState WithRestart(NodeState state) =>
-            state.With(new() { Operation = new Restart(1, true, null).WithStopped(true).WithPid(EarlierPid) });
+            state.With(new() { Procedure = new Restart(1, true, null).WithStopped(true).WithPid(EarlierPid) });
         var before = Primary with { Pid = EarlierPid };
         var stopped = Given
             .Stopped()
@@ -164,7 +164,7 @@ public class CallbackPlannerTests
             GetCallback(
                 Given
                     .Primary()
-                    .WithState(s => s.With(new() { Operation = new Bootstrap().WithStep(BootstrapStep.WritingKeys) })),
+                    .WithState(s => s.With(new() { Procedure = new Bootstrap().WithStep(BootstrapStep.WritingKeys) })),
                 null
             )
         );

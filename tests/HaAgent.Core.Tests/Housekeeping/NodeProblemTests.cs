@@ -243,7 +243,7 @@ public class NodeProblemTests
         Assert.Equal(
             0,
             state
-                .Apply(new OperationStarted(new Reinitialization(FromLeader: false)))
+                .Apply(new ProcedureStarted(new Reinitialization(FromLeader: false)))
                 .Server.CreationBackoff.FailureCount
         );
         Assert.Equal(

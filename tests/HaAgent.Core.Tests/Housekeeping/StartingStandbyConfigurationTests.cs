@@ -137,7 +137,7 @@ public class StartingStandbyConfigurationTests
                         s.With(
                             new()
                             {
-                                Operation = Given.StoppedSwitchover(
+                                Procedure = Given.StoppedSwitchover(
                                     new("c"),
                                     new(1),
                                     new(1),

@@ -109,7 +109,7 @@ public class LeaseGuardCommandTests
                         s.With(
                             new()
                             {
-                                Operation = Given.StoppedSwitchover(
+                                Procedure = Given.StoppedSwitchover(
                                     new("b"),
                                     new(0x5000001),
                                     new(1),
@@ -135,7 +135,7 @@ public class LeaseGuardCommandTests
                         s.With(
                             new()
                             {
-                                Operation = Given.StoppedSwitchover(
+                                Procedure = Given.StoppedSwitchover(
                                     new("b"),
                                     new(0x5000001),
                                     new(1),

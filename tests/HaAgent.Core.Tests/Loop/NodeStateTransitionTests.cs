@@ -71,7 +71,7 @@ public class NodeStateTransitionTests
                     new()
                     {
                         IsStopExpected = true,
-                        Operation = Given.StoppedSwitchover(
+                        Procedure = Given.StoppedSwitchover(
                             new("b"),
                             Given.DefaultLsn,
                             new(1),
@@ -305,9 +305,9 @@ public class NodeStateTransitionTests
                         .Stopped("a")
                         .WithLeader("c")
                         .WithLease(TimeSpan.Zero)
-                        .WithState(s => s.With(new() { Operation = down }))
+                        .WithState(s => s.With(new() { Procedure = down }))
                 )
-                .Operation
+                .Procedure
                 is Switchover { Step: SwitchoverStep.Released }
         );
     }
@@ -352,13 +352,13 @@ public class NodeStateTransitionTests
                             s.With(
                                 new()
                                 {
-                                    Operation = new Bootstrap().WithStep(BootstrapStep.WritingKeys),
+                                    Procedure = new Bootstrap().WithStep(BootstrapStep.WritingKeys),
                                     Authority = new WriteAuthority.Bootstrap(),
                                 }
                             )
                         )
                 )
-                .Operation
+                .Procedure
         );
 
     [Fact]
@@ -375,13 +375,13 @@ public class NodeStateTransitionTests
                             s.With(
                                 new()
                                 {
-                                    Operation = new Bootstrap().WithStep(BootstrapStep.WritingKeys),
+                                    Procedure = new Bootstrap().WithStep(BootstrapStep.WritingKeys),
                                     Authority = new WriteAuthority.Bootstrap(),
                                 }
                             )
                         )
                 )
-                .Operation
+                .Procedure
         );
 
     [Fact]

@@ -19,9 +19,9 @@ public class ReinitializeRequestTests
                     Given
                         .Replica()
                         .WithoutLeader()
-                        .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                        .WithState(s => s.With(new() { Procedure = new Reinitialization(false) }))
                 )
-                .Operation
+                .Procedure
         );
 
     [Fact]
@@ -32,9 +32,9 @@ public class ReinitializeRequestTests
                     Given
                         .EmptyDirectory()
                         .WithoutLeader()
-                        .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                        .WithState(s => s.With(new() { Procedure = new Reinitialization(false) }))
                 )
-                .Operation
+                .Procedure
         );
 
     [Theory]
@@ -45,7 +45,7 @@ public class ReinitializeRequestTests
         var backup = Assert.IsType<JobSpec.BaseBackup>(
             Given
                 .EmptyDirectory()
-                .WithState(s => s.With(new() { Operation = new Reinitialization(fromLeader) }))
+                .WithState(s => s.With(new() { Procedure = new Reinitialization(fromLeader) }))
                 .WithCluster(c =>
                     c with
                     {
@@ -70,7 +70,7 @@ public class ReinitializeRequestTests
             PublishedState.GetState(
                 Given
                     .Replica()
-                    .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                    .WithState(s => s.With(new() { Procedure = new Reinitialization(false) }))
                     .WithJob(new JobSpec.Stop("reinitialize", Immediate: true))
             )
         );
@@ -79,7 +79,7 @@ public class ReinitializeRequestTests
     public void KeepsReplicaRunning_UntilLeaderIsPrimary() => // Invariant S5
         Given
             .Replica()
-            .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+            .WithState(s => s.With(new() { Procedure = new Reinitialization(false) }))
             .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = PostgresRole.Replica })] })
             .AssertDecision<Decision.Wait>(ReasonId.Following);
 

@@ -56,7 +56,7 @@ public class RestartRequestTests
             GetRejection(
                 Given
                     .Primary()
-                    .WithState(s => s.With(new() { Operation = new Restart(7, true, null).WithStopped(false) }))
+                    .WithState(s => s.With(new() { Procedure = new Restart(7, true, null).WithStopped(false) }))
                     .WithRestRequest(Unconditional)
             )
         );
@@ -79,7 +79,7 @@ public class RestartRequestTests
         var start = Assert.IsType<JobSpec.StartPrimary>(
             given
                 .WithState(s =>
-                    s.With(new() { Operation = new Restart(1, true, TimeSpan.FromSeconds(17)).WithStopped(true) })
+                    s.With(new() { Procedure = new Restart(1, true, TimeSpan.FromSeconds(17)).WithStopped(true) })
                 )
                 .WithAllPeersPolled()
                 .AssertDecisionType<Decision.StartJob>()
@@ -98,12 +98,12 @@ public class RestartRequestTests
     {
         var state = StateAfter.RestartStarted(Given.Primary(), requestId: 5, timeout: null);
         state = StateAfter.Job(state, Stop, new JobResult.Done());
-        Assert.True(state.Operation is Restart { IsStopped: true, AsPrimary: true });
+        Assert.True(state.Procedure is Restart { IsStopped: true, AsPrimary: true });
         JobSpec start = startedAsPrimary
             ? new JobSpec.StartPrimary(default, default, "restart")
             : new JobSpec.StartReplica(null, default, "restart");
         state = StateAfter.Job(state, start, new JobResult.Started(outcome, ""));
-        Assert.Null(state.Operation);
+        Assert.Null(state.Procedure);
         Assert.Equal((5, expected), state.GetLastRestart());
     }
 
@@ -118,7 +118,7 @@ public class RestartRequestTests
                     new JobSpec.StartPrimary(default, default, ""),
                     new JobResult.Started(StartOutcome.DeadlinePassed, "")
                 )
-                .Operation
+                .Procedure
         );
     }
 
@@ -130,10 +130,10 @@ public class RestartRequestTests
                     Given
                         .Primary()
                         .WithState(m =>
-                            m.With(new() { Operation = Restart.Create(Given.Primary(), 5, null).WithStopped(true) })
+                            m.With(new() { Procedure = Restart.Create(Given.Primary(), 5, null).WithStopped(true) })
                         )
                 )
-                .Operation
+                .Procedure
         );
 
     [Fact]
@@ -145,7 +145,7 @@ public class RestartRequestTests
                     Given
                         .Stopped()
                         .WithDirectory(new DataDirectory.Foreign("no control file"))
-                        .WithState(s => s.With(new() { Operation = new Restart(5, false, null).WithStopped(true) }))
+                        .WithState(s => s.With(new() { Procedure = new Restart(5, false, null).WithStopped(true) }))
                 )
                 .GetLastRestart()
         );
@@ -188,7 +188,7 @@ public class RestartRequestTests
                             s.With(
                                 new()
                                 {
-                                    Operation = new Restart(5, true, null).WithStopped(false),
+                                    Procedure = new Restart(5, true, null).WithStopped(false),
                                     IsBeingFenced = true,
                                 }
                             )

@@ -42,6 +42,6 @@ public class PlannedRestartTests
         return given
             .WithDirectory(given.Build().Directory()! with { State = state, HasStandbySignal = false })
             .With(current => current with { Postgres = current.Postgres with { Process = stopped } })
-            .WithState(s => s.Apply(new OperationStarted(restart)));
+            .WithState(s => s.Apply(new ProcedureStarted(restart)));
     }
 }

@@ -61,7 +61,7 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantE
 
     private bool IsSteadyFailsafePrimary(SimNode node) =>
         _states.TryGetValue(node, out var state)
-        && state is { Failsafe.WrittenMembers: not null, IsShutdownRequested: false, Operation: null }
+        && state is { Failsafe.WrittenMembers: not null, IsShutdownRequested: false, Procedure: null }
         && node.Server.IsWritable;
 
     private static bool IsHealthy(SimNode node) =>

@@ -27,7 +27,7 @@ public class AgentRestartCheckTests
         var fence = new Decision.Fence(Primary.PublishedAt, ReasonId.LeaderKeyMissing);
 
         Assert.NotNull(AgentRestartCheck.FindObstacle(Primary with { Job = "rewinding" }));
-        Assert.NotNull(AgentRestartCheck.FindObstacle(Primary with { HasOperation = true }));
+        Assert.NotNull(AgentRestartCheck.FindObstacle(Primary with { HasProcedure = true }));
         Assert.NotNull(AgentRestartCheck.FindObstacle(Primary with { Decision = fence }));
     }
 

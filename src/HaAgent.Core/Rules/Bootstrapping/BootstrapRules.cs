@@ -73,7 +73,7 @@ internal static class BootstrapRules
 
     private static Decision? CreateDataDirectory(NodeView view)
     {
-        if (view.State.Operation is not Bootstrap { Step: BootstrapStep.CreatingDataDirectory })
+        if (view.State.Procedure is not Bootstrap { Step: BootstrapStep.CreatingDataDirectory })
         {
             return null;
         }
@@ -126,5 +126,5 @@ internal static class BootstrapRules
             : new CreateFirstLock(ReasonId.ClusterInitialized);
     }
 
-    private static bool HasFailed(NodeView view) => view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };
+    private static bool HasFailed(NodeView view) => view.State.Procedure is Bootstrap { Step: BootstrapStep.Failed };
 }

@@ -124,8 +124,8 @@ internal static class FailsafePolicy
 
     private static bool NeedsFailsafe(NodeView view)
     {
-        // An operation such as a switchover needs the lease itself; failsafe mode cannot replace it.
-        if (!view.Settings.Failsafe || view.IsPaused() || view.State.Operation is not null)
+        // A procedure such as a switchover needs the lease itself; failsafe mode cannot replace it.
+        if (!view.Settings.Failsafe || view.IsPaused() || view.State.Procedure is not null)
         {
             return false;
         }

@@ -36,7 +36,7 @@ internal static class FailsafePromiseCheck
 
         var hasAuthority = view.HasLeaderKey() || view.State.Leadership.Authority is not WriteAuthority.None;
         var isBecomingPrimary =
-            view.State.Operation is { CreatesCluster: true }
+            view.State.Procedure is { CreatesCluster: true }
             || view.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap };
         if (hasAuthority || isBecomingPrimary)
         {

@@ -68,7 +68,7 @@ internal static class CrashHandoverRules
         {
             return view.Settings.IsPrimaryStartTimeoutSet
                 ? "primary_start_timeout is set"
-                : "the server was just promoted, an operation is in progress, or the DCS may have been restored";
+                : "the server was just promoted, a switchover or a restart is in progress, or the DCS may have been restored";
         }
 
         var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
@@ -213,7 +213,7 @@ internal static class CrashHandoverRules
 
     private static bool IsWorthwhile(NodeView view, CrashedWal wal)
     {
-        if (!wal.IsRecoverySlow || view.Settings.IsPrimaryStartTimeoutSet || view.State.Operation is not null)
+        if (!wal.IsRecoverySlow || view.Settings.IsPrimaryStartTimeoutSet || view.State.Procedure is not null)
         {
             return false;
         }

@@ -80,11 +80,11 @@ internal static class HandoverRules
     /// </summary>
     public static bool IsWaitingForArchiver(NodeView view) =>
         view.Job is { Spec: JobSpec.Stop { IsCheckpointComplete: true } }
-        && view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+        && view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
 
     private static Decision? WaitForServerExit(NodeView view)
     {
-        if (view.State.Operation is not Switchover { Step: SwitchoverStep.Released } handover || !view.IsRunning())
+        if (view.State.Procedure is not Switchover { Step: SwitchoverStep.Released } handover || !view.IsRunning())
         {
             return null;
         }
@@ -150,7 +150,7 @@ internal static class HandoverRules
 
     private static Decision? ResumeAsPrimary(NodeView view)
     {
-        if (view.State.Operation is not Switchover handover || !view.HasLease() || view.IsRunning())
+        if (view.State.Procedure is not Switchover handover || !view.HasLease() || view.IsRunning())
         {
             return null;
         }
@@ -200,7 +200,7 @@ internal static class HandoverRules
     /// Returns the switchover if the primary has shut down and this node still has the lease; otherwise null.
     /// </summary>
     private static Switchover? GetPendingHandover(NodeView view) =>
-        view.HasLease() && view.State.Operation is Switchover { Step: SwitchoverStep.Confirming } handover
+        view.HasLease() && view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming } handover
             ? handover
             : null;
 

@@ -97,7 +97,7 @@ internal static class MissingWal
             return Lsn.Unknown;
         }
 
-        var requested = (view.State.Operation as Switchover)?.Candidate ?? NodeName.None;
+        var requested = (view.State.Procedure as Switchover)?.Candidate ?? NodeName.None;
         var isConfirmed = GetStandbys(view, wal, GetStopTime(view))
             .Any(standby => (requested.IsNone || standby.Name == requested) && HasAllWal(standby, wal));
         return isConfirmed ? wal.Final.Lsn : Lsn.Unknown;

@@ -252,7 +252,7 @@ internal static class SwitchoverRules
         };
         return new StartJob(job, new Reason(ReasonId.SwitchoverStoppingPrimary, new Facts { Node = request.Candidate }))
         {
-            NewOperation = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover },
+            NewProcedure = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover },
         };
     }
 

@@ -94,7 +94,7 @@ internal static class JobDecisions
     /// <summary>Returns the timeout for a start as primary, or for the start that completes a restart.</summary>
     public static TimeSpan GetStartTimeout(NodeView view)
     {
-        if (view.State.Operation is Restart { Timeout: { } requestedTimeout })
+        if (view.State.Procedure is Restart { Timeout: { } requestedTimeout })
         {
             return requestedTimeout;
         }
@@ -119,7 +119,7 @@ internal static class JobDecisions
     /// </summary>
     public static string GetStandbyStartLabel(NodeView view)
     {
-        if (view.State.Operation is Switchover)
+        if (view.State.Procedure is Switchover)
         {
             return "starting after demotion";
         }

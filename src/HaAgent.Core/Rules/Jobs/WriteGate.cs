@@ -131,7 +131,7 @@ internal static class WriteGate
     /// </summary>
     private static bool IsPlannedRestart(NodeView view, Instant stoppedAt)
     {
-        var isRestart = view.State.Operation is Restart { AsPrimary: true, Pid: not 0 } && !view.IsPaused();
+        var isRestart = view.State.Procedure is Restart { AsPrimary: true, Pid: not 0 } && !view.IsPaused();
         var hasJustShutDown =
             view.Directory() is { State: ControlState.ShutDown } && view.At < stoppedAt + Candidates.MaxResponseAge;
         return isRestart && hasJustShutDown && view.State.Leadership.Origin == LockOrigin.Incumbent;

@@ -139,7 +139,7 @@ internal static class RenewalRules
             return false;
         }
 
-        if (view.State.Operation is Bootstrap or Switchover { Step: SwitchoverStep.Released })
+        if (view.State.Procedure is Bootstrap or Switchover { Step: SwitchoverStep.Released })
         {
             return false;
         }

@@ -73,7 +73,7 @@ internal static class ReinitializationRules
     private static Decision? CreateReplica(NodeView view)
     {
         var isDataRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.IsRunning();
-        if (!CanProceed(view) || !isDataRemoved || view.State.Operation is not Reinitialization reinitialization)
+        if (!CanProceed(view) || !isDataRemoved || view.State.Procedure is not Reinitialization reinitialization)
         {
             return null;
         }

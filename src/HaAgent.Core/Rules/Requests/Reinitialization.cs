@@ -12,7 +12,7 @@ namespace HaAgent.Core.Rules.Requests;
 /// <param name="FromLeader">
 /// True to copy from the leader with pg_basebackup, regardless of <c>clonefrom</c> tags and the configured methods.
 /// </param>
-public sealed record Reinitialization(bool FromLeader) : Operation
+public sealed record Reinitialization(bool FromLeader) : Procedure
 {
     public override string Label => JobSpec.Reinitialize;
 
@@ -31,7 +31,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     /// <summary>Decides whether a reinitialization may start.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">
-    /// True to cancel the running job if it can be canceled. The new operation can then also replace a restart that has
+    /// True to cancel the running job if it can be canceled. The new procedure can then also replace a restart that has
     /// already stopped the server, or any earlier reinitialization.
     /// </param>
     internal static AdmissionResult Evaluate(NodeView view, bool force)
@@ -51,12 +51,12 @@ public sealed record Reinitialization(bool FromLeader) : Operation
         return RequestAdmission.CheckBusy(view, mayCancelJob) ?? new AdmissionResult.Admitted();
     }
 
-    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
+    internal override Procedure? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             Observed { View: var view } => MustAbort(view with { State = state }) ? null : this,
 
-            // The replica exists now, so the operation ends. A failure to start the replica is handled like any other
+            // The replica exists now, so the procedure ends. A failure to start the replica is handled like any other
             // failed start.
             JobEnded { Job: JobSpec.BaseBackup, Result: JobResult.Started } => null,
             JobEnded

@@ -11,7 +11,7 @@ namespace HaAgent.Core.Rules.Requests;
 internal abstract record RequestPlan
 {
     /// <summary>Changes the state of the node.</summary>
-    /// <param name="Response">Null if the response follows when an operation has ended.</param>
+    /// <param name="Response">Null if the response follows when a procedure has ended.</param>
     public sealed record Apply(NodeEvent Event, (RequestOutcome Outcome, string Text)? Response) : RequestPlan;
 
     /// <summary>Starts a job, and responds with its result.</summary>
@@ -48,7 +48,7 @@ internal static class RequestAdmission
         request switch
         {
             OperatorRequest.Restart restart => new RequestPlan.Apply(
-                new OperationStarted(Restart.Create(view, id, restart.Timeout)),
+                new ProcedureStarted(Restart.Create(view, id, restart.Timeout)),
                 Response: null
             ),
             OperatorRequest.ScheduleRestart schedule => new RequestPlan.Apply(
@@ -60,7 +60,7 @@ internal static class RequestAdmission
                 (RequestOutcome.Done, "scheduled restart deleted")
             ),
             OperatorRequest.Reinitialize reinitialize => new RequestPlan.Apply(
-                new OperationStarted(new Reinitialization(reinitialize.FromLeader)),
+                new ProcedureStarted(new Reinitialization(reinitialize.FromLeader)),
                 (RequestOutcome.Done, "reinitialize started")
             ),
 
@@ -72,7 +72,7 @@ internal static class RequestAdmission
             _ => null,
         };
 
-    /// <summary>Checks whether a job, fencing, or an operation is in progress on the local server.</summary>
+    /// <summary>Checks whether a job, fencing, or a procedure is in progress on the local server.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">
     /// True for a forced reinitialization. It can replace a restart that has already stopped the server, or any earlier
@@ -103,8 +103,8 @@ internal static class RequestAdmission
             return "demote";
         }
 
-        var isReplaceable = view.State.Operation is Reinitialization or Restart { IsStopped: true };
-        return force && isReplaceable ? null : view.State.Operation?.Label;
+        var isReplaceable = view.State.Procedure is Reinitialization or Restart { IsStopped: true };
+        return force && isReplaceable ? null : view.State.Procedure?.Label;
     }
 
     private static AdmissionResult EvaluateScheduleRestart(NodeView view)

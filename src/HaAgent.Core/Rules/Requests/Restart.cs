@@ -16,7 +16,7 @@ namespace HaAgent.Core.Rules.Requests;
 /// node held the lease and is not in a standby cluster.
 /// </param>
 /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
-public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
+public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Procedure
 {
     /// <summary>Whether the server has stopped, so that only the start remains.</summary>
     public bool IsStopped { get; internal init; }
@@ -40,7 +40,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             ? PostgresState.Restarting
             : null;
 
-    /// <summary>Creates the operation for an admitted request, or for a scheduled restart that is due.</summary>
+    /// <summary>Creates the procedure for an admitted request, or for a scheduled restart that is due.</summary>
     public static Restart Create(NodeView view, long requestId, TimeSpan? timeout)
     {
         var asPrimary = view.IsRunning() ? view.IsPrimary() : view.HasLease() && view.Settings.Standby is null;
@@ -96,7 +96,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         return matchesRole && matchesVersion && matchesPendingRestart;
     }
 
-    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
+    internal override Procedure? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             Observed { View: { Job: null } view } => ApplyReadings(view with { State = state }),

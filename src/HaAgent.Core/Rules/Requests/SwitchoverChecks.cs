@@ -97,7 +97,7 @@ internal static class SwitchoverChecks
             return job.Label;
         }
 
-        if (view.State.Operation is Switchover { Step: SwitchoverStep.Confirming } handover)
+        if (view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming } handover)
         {
             return handover.Label;
         }

@@ -24,11 +24,11 @@ internal static class RestartRules
     ];
 
     private static Decision? WaitForSyncRelease(NodeView view) =>
-        view.State.Operation is Restart { IsStopped: false } ? SyncRelease.WaitIfSynchronous(view) : null;
+        view.State.Procedure is Restart { IsStopped: false } ? SyncRelease.WaitIfSynchronous(view) : null;
 
     private static Decision? StopServer(NodeView view)
     {
-        if (view.State.Operation is not Restart { IsStopped: false } || view.Guard.HasFired)
+        if (view.State.Procedure is not Restart { IsStopped: false } || view.Guard.HasFired)
         {
             return null;
         }
@@ -47,7 +47,7 @@ internal static class RestartRules
 
     private static Decision? StartServerIfPaused(NodeView view)
     {
-        if (view.State.Operation is not Restart { IsStopped: true } restart || !view.IsPaused())
+        if (view.State.Procedure is not Restart { IsStopped: true } restart || !view.IsPaused())
         {
             return null;
         }

@@ -10,7 +10,7 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules.Restarts;
 
 /// <summary>
-/// Starts or drops a scheduled restart. A restart that has not started yet does not block other operations.
+/// Starts or drops a scheduled restart. A restart that has not started yet does not block other procedures.
 /// </summary>
 internal static class ScheduledRestartRules
 {
@@ -78,7 +78,7 @@ internal static class ScheduledRestartRules
             return false;
         }
 
-        var isIdle = view.State is { Operation: null, Server.IsBeingFenced: false };
+        var isIdle = view.State is { Procedure: null, Server.IsBeingFenced: false };
         var isPrimaryWithoutLease = view.MayBeWritable() && !view.HasLease();
         return view.IsRunning() && isIdle && !isPrimaryWithoutLease;
     }

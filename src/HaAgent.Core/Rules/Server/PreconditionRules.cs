@@ -102,7 +102,7 @@ internal static class PreconditionRules
             return null;
         }
 
-        var finalPosition = (view.State.Operation as Switchover)?.FinalPosition ?? Lsn.Unknown;
+        var finalPosition = (view.State.Procedure as Switchover)?.FinalPosition ?? Lsn.Unknown;
         return new ReleaseLock(finalPosition, view.Settings.Ttl, reason);
     }
 
@@ -337,7 +337,7 @@ internal static class PreconditionRules
         view.Cluster is { HasValidInitialize: false } && view.Directory() is { IsUnfinished: false };
 
     private static bool IsHandingOver(NodeView view) =>
-        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
 
     /// <summary>
     /// Returns why a primary cannot be started from the data directory, or null if no problem is known.

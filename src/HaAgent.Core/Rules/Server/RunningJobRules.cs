@@ -115,7 +115,7 @@ internal static class RunningJobRules
     }
 
     private static bool IsBootstrapSuperseded(NodeView view) =>
-        view.State.Operation is Bootstrap && (view.HasOtherLeader() || view.Cluster is { HasValidInitialize: true });
+        view.State.Procedure is Bootstrap && (view.HasOtherLeader() || view.Cluster is { HasValidInitialize: true });
 
     /// <summary>Returns whether the job is allowed to change the data directory.</summary>
     /// <remarks>

@@ -36,7 +36,7 @@ internal static class ShutdownRules
 
     private static Decision? StopPrimary(NodeView view)
     {
-        if (!view.IsPrimary() || !view.HasLease() || view.State.Operation is Switchover)
+        if (!view.IsPrimary() || !view.HasLease() || view.State.Procedure is Switchover)
         {
             return null;
         }
@@ -49,7 +49,7 @@ internal static class ShutdownRules
         );
         return new StartJob(job, ReasonId.ShutdownStoppingPrimary)
         {
-            NewOperation = new Switchover(NodeName.None, ForShutdown: true),
+            NewProcedure = new Switchover(NodeName.None, ForShutdown: true),
         };
     }
 
@@ -66,16 +66,16 @@ internal static class ShutdownRules
     }
 
     private static Decision? WaitForSyncRelease(NodeView view) =>
-        view.State.Operation is Switchover ? null : SyncRelease.WaitIfSynchronous(view);
+        view.State.Procedure is Switchover ? null : SyncRelease.WaitIfSynchronous(view);
 
     private static Decision? StopServer(NodeView view)
     {
-        if (!view.IsRunning() || view.State.Operation is Switchover)
+        if (!view.IsRunning() || view.State.Procedure is Switchover)
         {
             return null;
         }
 
-        var hasBootstrapFailed = view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };
+        var hasBootstrapFailed = view.State.Procedure is Bootstrap { Step: BootstrapStep.Failed };
         return new StartJob(
             new JobSpec.Stop("shutdown", Immediate: hasBootstrapFailed) { Purpose = JobPurpose.AgentExit },
             ReasonId.ShutdownStoppingServer
@@ -83,7 +83,7 @@ internal static class ShutdownRules
     }
 
     private static Decision? AbandonBootstrap(NodeView view) =>
-        view.State.Operation is Bootstrap && view.Cluster is { Initialize: "" }
+        view.State.Procedure is Bootstrap && view.Cluster is { Initialize: "" }
             ? new DeleteInitializeKey(ReasonId.BootstrapAbandoned)
             : null;
 
@@ -93,5 +93,5 @@ internal static class ShutdownRules
             : new Exit(0, StopFirst: false, ReasonId.ShutdownComplete);
 
     private static bool IsHandingOver(NodeView view) =>
-        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
 }

@@ -68,7 +68,7 @@ internal static class StoppedServerRules
 
     private static Decision? StartAfterPausedSwitchover(NodeView view)
     {
-        if (!view.IsPaused() || view.State.Operation is not Switchover { Step: SwitchoverStep.Released })
+        if (!view.IsPaused() || view.State.Procedure is not Switchover { Step: SwitchoverStep.Released })
         {
             return null;
         }
@@ -247,7 +247,7 @@ internal static class StoppedServerRules
                 State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
             };
 
-    private static bool IsRequestedRestart(NodeView view) => view.State.Operation is Restart;
+    private static bool IsRequestedRestart(NodeView view) => view.State.Procedure is Restart;
 
     private static StartFailure? GetRecentStartFailure(NodeView view) =>
         view.State.Server.LastStartFailure is { } failure && view.IsBackingOff(failure.At) ? failure : null;

@@ -39,7 +39,7 @@ internal static class SyncRelease
         // In strict mode, the leader keeps its last standby unless the data of that standby is being replaced.
         var canBeReleased =
             !view.Settings.Sync.IsStrict
-            || view.State.Operation is { ReplacesData: true }
+            || view.State.Procedure is { ReplacesData: true }
             || HasSubstitute(view, cluster);
         return canBeReleased ? deadline : null;
     }

@@ -175,7 +175,7 @@ internal static class WriteFaultRules
         }
 
         var (peers, finalLsn) = (GetCandidates(view), MissingWal.GetConfirmedLsn(view));
-        var mayRelease = view.State.Operation switch
+        var mayRelease = view.State.Procedure switch
         {
             // The candidate of a manual failover needs no election.
             Switchover { IsFailover: true } => !Candidates.GetPeersAbleToTakeOver(view, peers, Lsn.Unknown).IsEmpty,
@@ -208,8 +208,8 @@ internal static class WriteFaultRules
     {
         var isWanted =
             view.State.WriteHealth.SteppingDownSince is not null
-            || view.State.Operation is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
-        var isConfirming = view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+            || view.State.Procedure is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
+        var isConfirming = view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
         return isWanted
             && !isConfirming
             && view.HoldsLock()
@@ -218,7 +218,7 @@ internal static class WriteFaultRules
     }
 
     private static ImmutableArray<PeerAddress> GetCandidates(NodeView view) =>
-        view.State.Operation is Switchover { IsFailover: true } failover
+        view.State.Procedure is Switchover { IsFailover: true } failover
             ? Candidates.GetFailoverTargets(view, failover.Candidate)
             : Candidates.GetSwitchoverTargets(view);
 
@@ -311,13 +311,13 @@ internal static class WriteFaultRules
 
     private static bool IsLeaderChangeInProgress(NodeView view) =>
         view.State.WriteHealth.SteppingDownSince is not null
-        || view.State.Operation is Switchover { Step: not SwitchoverStep.StopFailed }
+        || view.State.Procedure is Switchover { Step: not SwitchoverStep.StopFailed }
         || view.State.IsShutdownRequested;
 
     private static ReleaseLock Release(NodeView view, ReasonId reasonId) =>
         new(Lsn.Unknown, view.Settings.LoopWait, reasonId)
         {
             IsVoluntary =
-                view.State.WriteHealth.SteppingDownSince is not null && view.State.Operation is not Switchover,
+                view.State.WriteHealth.SteppingDownSince is not null && view.State.Procedure is not Switchover,
         };
 }

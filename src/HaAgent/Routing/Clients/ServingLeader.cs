@@ -29,7 +29,7 @@ internal sealed class ServingLeader
         // The local status is newer than this member's key, and is available during a DCS outage.
         var mayServe =
             leader?.Name == status.Name
-                ? status.IsLeader(status.PublishedAt) && status is { State: PostgresState.Running, HasOperation: false }
+                ? status.IsLeader(status.PublishedAt) && status is { State: PostgresState.Running, HasProcedure: false }
                 : status.Cluster is not null;
         if (!mayServe || leader is not { IsRunning: true, Role: PostgresRole.Primary or PostgresRole.StandbyLeader })
         {

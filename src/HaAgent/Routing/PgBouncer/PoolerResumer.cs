@@ -184,7 +184,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
         }
 
         // Only the member's own agent knows whether its primary is still about to stop.
-        var hasJobEnded = status is { Job: null, HasOperation: false } && status.PublishedAt > attempt.JobRunningAt;
+        var hasJobEnded = status is { Job: null, HasProcedure: false } && status.PublishedAt > attempt.JobRunningAt;
         return hasJobEnded && IsFromThisMember(attempt.Pause) && PoolerContext.IsServing(status!) ? target : null;
     }
 

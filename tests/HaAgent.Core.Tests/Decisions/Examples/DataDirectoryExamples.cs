@@ -366,5 +366,5 @@ internal static class DataDirectoryExamples
             .WithAuthority(new WriteAuthority.Bootstrap())
             .WithoutLeader()
             .WithCluster(c => c with { Initialize = initialize, Config = null })
-            .WithState(s => s.With(new() { Operation = new Bootstrap().WithStep(step) }));
+            .WithState(s => s.With(new() { Procedure = new Bootstrap().WithStep(step) }));
 }

@@ -127,7 +127,7 @@ internal static class PrimaryAndPauseExamples
                     s.With(
                         new()
                         {
-                            Operation = Given.StoppedSwitchover(
+                            Procedure = Given.StoppedSwitchover(
                                 new("b"),
                                 default,
                                 default,

@@ -101,7 +101,7 @@ internal static class RandomViews
         }
 
         ChangeSettings(given, random);
-        ChangeOperation(given, random);
+        ChangeProcedure(given, random);
         ChangeActivity(given, random);
         ChangePeers(given, random);
         Maybe(random, 10, () => given.WithGuard(g => g with { HasFired = true, IsServerGone = random.Next(2) == 0 }));
@@ -146,16 +146,16 @@ internal static class RandomViews
         Maybe(random, 8, () => given.WithTags(t => t with { NoFailover = true }));
     }
 
-    private static void ChangeOperation(Given given, Random random)
+    private static void ChangeProcedure(Given given, Random random)
     {
         Maybe(random, 8, () => given.WithState(s => s.With(new() { IsShutdownRequested = true })));
-        Maybe(random, 8, () => SetOperation(new Bootstrap().WithStep(Pick(random, Enum.GetValues<BootstrapStep>()))));
-        Maybe(random, 8, () => SetOperation(RandomHandover(random)));
+        Maybe(random, 8, () => SetProcedure(new Bootstrap().WithStep(Pick(random, Enum.GetValues<BootstrapStep>()))));
+        Maybe(random, 8, () => SetProcedure(RandomHandover(random)));
         Maybe(random, 8, () =>
-            SetOperation(new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed))
+            SetProcedure(new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed))
         );
 
-        void SetOperation(Operation operation) => given.WithState(s => s.With(new() { Operation = operation }));
+        void SetProcedure(Procedure procedure) => given.WithState(s => s.With(new() { Procedure = procedure }));
     }
 
     private static Switchover RandomHandover(Random random) =>
@@ -328,7 +328,7 @@ internal static class RandomViews
                 s.With(
                     new()
                     {
-                        Operation = Given.StoppedSwitchover(
+                        Procedure = Given.StoppedSwitchover(
                             new(Pick(random, "", "b", "b")),
                             new(0x5000001),
                             new(1),
@@ -366,7 +366,7 @@ internal static class RandomViews
                 s.With(
                     new()
                     {
-                        Operation = Given.StoppedSwitchover(
+                        Procedure = Given.StoppedSwitchover(
                             new("b"),
                             new(0x5000001),
                             new(1),
@@ -475,11 +475,11 @@ internal static class RandomViews
         Maybe(random, 30, () => given.WithRestRequest(new OperatorRequest.Reload()));
         Maybe(random, 6, () =>
             given.WithState(s =>
-                s.With(new() { Operation = new Restart(0, random.Next(2) == 0, null).WithStopped(random.Next(2) == 0) })
+                s.With(new() { Procedure = new Restart(0, random.Next(2) == 0, null).WithStopped(random.Next(2) == 0) })
             )
         );
         Maybe(random, 6, () =>
-            given.WithState(s => s.With(new() { Operation = new Reinitialization(random.Next(2) == 0) }))
+            given.WithState(s => s.With(new() { Procedure = new Reinitialization(random.Next(2) == 0) }))
         );
         Maybe(random, 6, () => given.WithState(s => s.With(new() { ScheduledRestart = RandomSchedule(random) })));
     }

@@ -195,7 +195,7 @@ internal static class RequestAndJobExamples
             Given
                 .EmptyDirectory()
                 .WithState(s =>
-                    s.With(new() { Operation = new Bootstrap().WithStep(BootstrapStep.CreatingDataDirectory) })
+                    s.With(new() { Procedure = new Bootstrap().WithStep(BootstrapStep.CreatingDataDirectory) })
                 )
                 .WithJob(new JobSpec.Bootstrap())
         ),

@@ -93,11 +93,11 @@ internal static class RestartAndReinitExamples
         );
 
     private static Given Restarting(Given given, bool asPrimary, bool stopped = true) =>
-        given.WithState(s => s.With(new() { Operation = new Restart(1, asPrimary, null).WithStopped(stopped) }));
+        given.WithState(s => s.With(new() { Procedure = new Restart(1, asPrimary, null).WithStopped(stopped) }));
 
     private static Given StoppedLeaderInPause(TimeSpan renewedAgo) =>
         Given.Stopped("a").Paused().WithLease(renewedAgo).WithState(s => s.With(new() { RenewAt = Instant.Never }));
 
     private static Given Reinitializing(Given given) =>
-        given.WithState(s => s.With(new() { Operation = new Reinitialization(FromLeader: false) }));
+        given.WithState(s => s.With(new() { Procedure = new Reinitialization(FromLeader: false) }));
 }

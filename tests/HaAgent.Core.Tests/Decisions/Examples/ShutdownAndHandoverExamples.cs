@@ -68,7 +68,7 @@ internal static class ShutdownAndHandoverExamples
                     .WithoutLeader()
                     .WithCluster(c => c with { Initialize = "" })
                     .WithState(s =>
-                        s.With(new() { Operation = new Bootstrap().WithStep(BootstrapStep.CreatingDataDirectory) })
+                        s.With(new() { Procedure = new Bootstrap().WithStep(BootstrapStep.CreatingDataDirectory) })
                     )
             )
         ),
@@ -100,7 +100,7 @@ internal static class ShutdownAndHandoverExamples
                     s.With(
                         new()
                         {
-                            Operation = new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed),
+                            Procedure = new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed),
                             RenewAt = Given.Now + ConfirmationTimeout,
                         }
                     )
@@ -117,7 +117,7 @@ internal static class ShutdownAndHandoverExamples
                     s.With(
                         new()
                         {
-                            Operation = new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed),
+                            Procedure = new Switchover(default, ForShutdown: false).WithStep(SwitchoverStep.StopFailed),
                         }
                     )
                 )
@@ -129,7 +129,7 @@ internal static class ShutdownAndHandoverExamples
                 .WithPeer("b", FinalLsn.Value)
                 .WithAllPeersPolled()
                 .WithDirectory(Given.Stopped().Build().Directory()! with { WalEnd = new(new(1), FinalLsn) })
-                .WithState(s => s.With(new() { Operation = (Switchover)s.Operation! with { Candidate = default } }))
+                .WithState(s => s.With(new() { Procedure = (Switchover)s.Procedure! with { Candidate = default } }))
         ),
     ];
 
@@ -257,7 +257,7 @@ internal static class ShutdownAndHandoverExamples
                         .WithUnreachablePeer("b")
                 )
                 .WithState(s =>
-                    s.With(new() { Operation = ((Switchover)s.Operation!).WithStreamingMembers([new("b")]) })
+                    s.With(new() { Procedure = ((Switchover)s.Procedure!).WithStreamingMembers([new("b")]) })
                 )
         ),
         Expect<JobSpec.StartPrimary>(
@@ -277,7 +277,7 @@ internal static class ShutdownAndHandoverExamples
             ReasonId.HandoverUnconfirmedAtShutdown,
             "The agent is waiting for the archiver, and no replica was streaming",
             WaitingForArchiver()
-                .WithState(s => s.With(new() { Operation = ((Switchover)s.Operation!).WithStreamingMembers([]) }))
+                .WithState(s => s.With(new() { Procedure = ((Switchover)s.Procedure!).WithStreamingMembers([]) }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.HandoverConfirmed,
@@ -308,7 +308,7 @@ internal static class ShutdownAndHandoverExamples
 
     private static Given WaitingForArchiver() =>
         Exiting(WithHandover(Given.Primary(), downFor: ConfirmationTimeout + ConfirmationTimeout, forShutdown: true))
-            .WithState(s => s.With(new() { Operation = ((Switchover)s.Operation!).WithStreamingMembers([new("b")]) }))
+            .WithState(s => s.With(new() { Procedure = ((Switchover)s.Procedure!).WithStreamingMembers([new("b")]) }))
             .WithJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true));
 
     private static Given Exiting(Given given) => given.WithState(s => s.With(new() { IsShutdownRequested = true }));
@@ -329,7 +329,7 @@ internal static class ShutdownAndHandoverExamples
                 s.With(
                     new()
                     {
-                        Operation = Given.StoppedSwitchover(
+                        Procedure = Given.StoppedSwitchover(
                             new("b"),
                             FinalLsn,
                             new(1),

@@ -34,7 +34,7 @@ internal static class StandbyClusterExamples
             .WithoutLeader()
             .InStandbyCluster()
             .WithCluster(c => c with { Initialize = "", Members = [] })
-            .WithState(s => s.With(new() { Operation = new Bootstrap().WithStep(step) }));
+            .WithState(s => s.With(new() { Procedure = new Bootstrap().WithStep(step) }));
 
     public static readonly RuleExample[] All =
     [

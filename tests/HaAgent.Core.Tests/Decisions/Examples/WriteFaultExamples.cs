@@ -256,7 +256,7 @@ internal static class WriteFaultExamples
                     s.With(
                         new()
                         {
-                            Operation = new Switchover(new("c"), ForShutdown: false) { IsFailover = true }
+                            Procedure = new Switchover(new("c"), ForShutdown: false) { IsFailover = true }
                                 .WithStep(SwitchoverStep.Confirming)
                                 .WithShutdown(Given.Now - TimeSpan.FromSeconds(6), Given.DefaultLsn, new(1)),
                         }
@@ -363,7 +363,7 @@ internal static class WriteFaultExamples
         var handover = new Switchover(new("c"), ForShutdown: false) { IsFailover = isFailover };
         return SteppingDown()
             .WithAllPeersPolled()
-            .WithState(s => s.With(new() { Operation = handover.WithStep(SwitchoverStep.StopFailed) }));
+            .WithState(s => s.With(new() { Procedure = handover.WithStep(SwitchoverStep.StopFailed) }));
     }
 
     private static Given Candidate() => Given.Replica().WithLeaderLost().WithUnreachablePeer("a");

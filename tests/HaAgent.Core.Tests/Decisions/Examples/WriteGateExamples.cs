@@ -303,7 +303,7 @@ internal static class WriteGateExamples
                 .WithSyncStandbys(0, "b")
                 .WithCluster(c => c with { Members = c.Members.RemoveAt(2) })
                 .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } })
-                .WithState(s => s.With(new() { Operation = new Reinitialization(false), StopPlannedSince = Given.Now }))
+                .WithState(s => s.With(new() { Procedure = new Reinitialization(false), StopPlannedSince = Given.Now }))
         ),
     ];
 

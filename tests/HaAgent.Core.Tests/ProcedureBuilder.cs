@@ -5,8 +5,8 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>Builds operations in progress without replaying the events that lead to them.</summary>
-internal static class OperationBuilder
+/// <summary>Builds procedures in progress without replaying the events that lead to them.</summary>
+internal static class ProcedureBuilder
 {
     public static Bootstrap WithStep(this Bootstrap bootstrap, BootstrapStep step) => bootstrap with { Step = step };
 
