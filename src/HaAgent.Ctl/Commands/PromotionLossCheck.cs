@@ -40,7 +40,7 @@ internal static class PromotionLossCheck
     private static string Explain(CtlContext context, Member leader, MemberReply response) =>
         response switch
         {
-            { Status: 412, Text: var reason } =>
+            { Status: 409 or 412, Text: var reason } =>
                 $"{reason}.\nDemote the source cluster ({context.ProgramName} demote-cluster) or shut it down cleanly, "
                     + "let its WAL arrive here, and try again.",
             { Status: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. It runs Patroni.\n"

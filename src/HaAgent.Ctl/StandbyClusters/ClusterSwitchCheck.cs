@@ -117,8 +117,9 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         }
 
         // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
+        const int SourceIsWritable = 409;
         var reply = await target.CheckPromotionAsync();
-        if (reply.Status is not (200 or 412))
+        if (reply.Status is not (200 or SourceIsWritable or 412))
         {
             _checks.Add(
                 new(DryRunStatus.Failed, $"{target.Name} cannot check for missing commits: {reply.Describe()}.")
@@ -127,7 +128,7 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         else if (target.Standby?.Address != "")
         {
             FailIf(
-                !reply.Text.Contains("still accepts writes", StringComparison.Ordinal),
+                reply.Status != SourceIsWritable,
                 $"{target.Name} cannot query the primary of {source.Name}: {reply.Describe()}."
             );
             FailIf(target.Leader.Answer is not { IsStreaming: true }, $"{target.Name} is not streaming.");

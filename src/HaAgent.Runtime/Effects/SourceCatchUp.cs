@@ -48,7 +48,7 @@ internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider cl
         }
 
         return SourceLossCheck.DescribePossibleLoss(survey) is { } loss
-            ? new JobResult.Failed($"commits may be lost: {loss}")
+            ? new JobResult.Failed($"commits may be lost: {loss}") { IsSourceWritable = HasPrimary(survey) }
             : new JobResult.Done();
     }
 

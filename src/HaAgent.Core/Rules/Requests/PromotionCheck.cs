@@ -38,6 +38,7 @@ internal static class PromotionCheck
         result switch
         {
             JobResult.Done => (RequestOutcome.Done, "all commits of the source have been received"),
+            JobResult.Failed { IsSourceWritable: true } failed => (RequestOutcome.Conflict, failed.Detail),
             JobResult.Failed failed => (RequestOutcome.PreconditionFailed, failed.Detail),
             _ => (RequestOutcome.Failed, "the check was canceled"),
         };

@@ -356,6 +356,9 @@ public abstract record JobResult
     {
         /// <summary>Whether a promotion was not issued because the running server did not reload in time.</summary>
         public bool IsReloadOverdue { get; init; }
+
+        /// <summary>Whether the check of a standby cluster's promotion has found a primary in the source.</summary>
+        public bool IsSourceWritable { get; init; }
     }
 
     public sealed record Canceled : JobResult;

@@ -43,7 +43,7 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
         routes.MapPost("/reload", Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
-            .Describe("Whether this standby cluster has every commit of its source", 200, 412);
+            .Describe("Whether this standby cluster has every commit of its source", 200, 409, 412);
 
         // Patroni acts on this request only on Windows.
         routes.MapPost("/sigterm", () => HttpReply.Text(202, "shutdown scheduled")).Describe("Has no effect", 202);
