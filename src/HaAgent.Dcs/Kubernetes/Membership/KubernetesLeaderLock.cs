@@ -10,7 +10,12 @@ using HaAgent.Model.Formats;
 namespace HaAgent.Dcs.Kubernetes.Membership;
 
 /// <summary>Implements <see cref="IDcsLock"/> on the leader record. Calls must not overlap.</summary>
-/// <remarks>See docs/adr/0072-kubernetes-backend.md.</remarks>
+/// <remarks>
+/// Kubernetes has no leases, so each member decides by its own clock when a record that has not changed has expired.
+/// Every call checks a snapshot of the objects, and then writes the leader object on the condition that it still has
+/// the version in that snapshot. Each <c>Check</c> method returns a refusal, or null. See
+/// docs/adr/0072-kubernetes-backend.md.
+/// </remarks>
 internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnership ownership)
 {
     /// <summary>
@@ -22,10 +27,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
 
     /// <param name="syncVersion">The version of <c>/sync</c> that the election has used; null accepts any.</param>
     public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, DcsCall call) =>
-        WriteUnlessAsync(
-            basis => basis.Lock.Holder is null ? CheckLoss(basis) ?? CheckSync(basis, syncVersion) : CheckHolder(basis),
-            call
-        );
+        WriteUnlessAsync(basis => CheckAcquisition(basis, syncVersion), call);
 
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
 
@@ -43,7 +45,9 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
             {
                 if (CheckHolder(basis) is not null)
                 {
-                    return basis.Lock[layout.WriteIdName] == id ? WriteOutcome.Written : WriteOutcome.Conflict;
+                    // An earlier attempt may have released the lock, and its response was lost.
+                    var isReleasedByThisCall = basis.Lock[layout.WriteIdName] == id;
+                    return isReleasedByThisCall ? WriteOutcome.Written : WriteOutcome.Conflict;
                 }
 
                 await store.WriteAsync(basis, StateObject.Leader, layout.Write(value: null, id), call, subsets: []);
@@ -53,20 +57,41 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         );
     }
 
-    private LeaseResult? CheckLoss(ObjectSnapshot basis) =>
-        basis.IsInitialized && store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl
+    private LeaseResult? CheckAcquisition(ObjectSnapshot basis, DcsVersion? syncVersion)
+    {
+        // The holder may be this process, if an earlier attempt has succeeded without a response.
+        if (basis.Lock.Holder is not null)
+        {
+            return CheckHolder(basis);
+        }
+
+        return CheckLoss(basis) ?? CheckSync(basis, syncVersion);
+    }
+
+    /// <summary>A leader that is cut off cannot notice that its record is gone, and relies on its last renewal.</summary>
+    private LeaseResult? CheckLoss(ObjectSnapshot basis)
+    {
+        var mayStillBeHeld = store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl;
+        return basis.IsInitialized && mayStillBeHeld
             ? LeaseResult.NotHeld(
                 "the leader record was deleted or reverted less than ttl ago, so it may still be held"
             )
             : null;
+    }
 
-    private static LeaseResult? CheckSync(ObjectSnapshot basis, DcsVersion? expected) =>
-        expected is null || expected == basis.GetVersion(DcsRecord.Sync)
-            ? null
-            : LeaseResult.NotHeld("the synchronous standbys have changed since the election") with
-            {
-                IsFree = true,
-            };
+    /// <summary>The former leader may have dropped this member from <c>/sync</c> after the election read it.</summary>
+    private static LeaseResult? CheckSync(ObjectSnapshot basis, DcsVersion? expected)
+    {
+        if (expected is null || expected == basis.GetVersion(DcsRecord.Sync))
+        {
+            return null;
+        }
+
+        return LeaseResult.NotHeld("the synchronous standbys have changed since the election") with
+        {
+            IsFree = true,
+        };
+    }
 
     /// <summary>Returns null if this process, or an earlier agent process of this member, holds the lock.</summary>
     private LeaseResult? CheckHolder(ObjectSnapshot basis) =>
@@ -81,6 +106,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
             _ => null,
         };
 
+    /// <summary>Refuses the lock to a process that the other members would not recognize as this member.</summary>
     private LeaseResult? CheckMembership(ObjectSnapshot basis)
     {
         if (ownership.IsNameUnverified)
@@ -110,12 +136,16 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
     private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, DcsCall call)
     {
         var stamp = store.CreateStamp();
-        if (!basis.Lock.IsHeldWith(stamp.Lease))
+        var beginsTenure = !basis.Lock.IsHeldWith(stamp.Lease);
+        if (beginsTenure)
         {
             await FenceSyncAsync(basis, call);
         }
 
+        // The write may take effect without a response, and must then not look like that of another agent.
         ownership.AddOwnLease(stamp.Lease);
+
+        // The other members start their timers when they see the write, which cannot be before it was sent.
         var sentAt = store.Connection.Now;
         await store.WriteAsync(
             basis,
@@ -151,14 +181,15 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         // Patroni recognizes a renewal only by a change of the time.
         var (old, time) = (basis.Lock, store.Connection.Clock.GetUtcNow());
         var now = IsoTime.Format(IsoTime.Format(time) == old[ObservedLock.RenewTime] ? time.AddMicroseconds(1) : time);
+        var isSameLeader = old.Name == Self;
         var expired = basis.Members.Where(member => member.IsExpired).Select(member => member.Digest).ToList();
         return new()
         {
             [ObservedLock.Leader] = Self,
             [ObservedLock.Ttl] = LeaseStamp.FormatTtl(stamp.Ttl),
             [ObservedLock.RenewTime] = now,
-            [ObservedLock.AcquireTime] = old.Name == Self ? old[ObservedLock.AcquireTime] ?? now : now,
-            [ObservedLock.Transitions] = $"{Math.Max(0, old.TransitionCount + (old.Name == Self ? 0 : 1))}",
+            [ObservedLock.AcquireTime] = isSameLeader ? old[ObservedLock.AcquireTime] ?? now : now,
+            [ObservedLock.Transitions] = $"{Math.Max(0, old.TransitionCount + (isSameLeader ? 0 : 1))}",
             [ObservedLock.ExpiredMembers] = expired.Count > 0 ? string.Join(' ', expired) : null,
             [LeaseStamp.Annotation] = stamp.Format(now, store.CreateId()),
         };

@@ -3,11 +3,16 @@ using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Sessions;
 using HaAgent.Dcs.Transport;
 using HaAgent.Dcs.ZooKeeper.Client;
+using HaAgent.Dcs.ZooKeeper.Protocol;
 using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.ZooKeeper.Nodes;
 
 /// <summary>Implements the leader lock as an ephemeral node. See docs/adr/0074-zookeeper-backend.md.</summary>
+/// <remarks>
+/// A session can end before its owner learns of it. Each renewal therefore also writes the <see cref="RenewalRecord"/>,
+/// which states how long the candidates must wait after the node has disappeared.
+/// </remarks>
 internal sealed class ZooKeeperLeaderLock(
     ZooKeeperConnection connection,
     NodeStore nodes,
@@ -19,6 +24,8 @@ internal sealed class ZooKeeperLeaderLock(
     {
         HeldKey = null;
         using var ownWrite = nodes.Cache.Keys.BeginOwnWrite(DcsKeys.Leader, value: null);
+
+        // Whether an attempt has ended without a response. A key that is gone then counts as released by this call.
         var mayBeApplied = false;
         return await connection.RetryAsync<WriteOutcome?>(
             call,
@@ -34,15 +41,11 @@ internal sealed class ZooKeeperLeaderLock(
                 return mayBeApplied ? WriteOutcome.Written : WriteOutcome.Conflict;
             }
 
-            // If an operator has put this node's name into another member's key, that member's renewal stays in force.
-            var transaction = FindRemainingAuthority(listing) is null
-                ? nodes
-                    .Begin(listing)
-                    .Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, LeaseId.None, TimeSpan.Zero))
-                : nodes.Begin(listing).Expect(RenewalRecord.KeyName);
-            (var earlier, mayBeApplied) = (mayBeApplied, true);
-            var isApplied = await nodes.CommitAsync(channel, transaction.Set(DcsKeys.Leader, value: null).Request);
-            mayBeApplied = earlier;
+            // If the commit throws, the flag stays set for the next attempt.
+            var mayEarlierBeApplied = mayBeApplied;
+            mayBeApplied = true;
+            var isApplied = await nodes.CommitAsync(channel, CreateRelease(listing));
+            mayBeApplied = mayEarlierBeApplied;
             return isApplied ? WriteOutcome.Written : null;
         }
     }
@@ -69,12 +72,32 @@ internal sealed class ZooKeeperLeaderLock(
         }
     }
 
+    private MultiRequest CreateRelease(KeyListing listing)
+    {
+        var transaction = nodes.Begin(listing);
+        if (FindRemainingAuthority(listing) is null)
+        {
+            // A renewal without a duration lets the candidates acquire the lock at once.
+            transaction.Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, LeaseId.None, TimeSpan.Zero));
+        }
+        else
+        {
+            // An operator has put this node's name into another member's key. That member's renewal stays in force.
+            transaction.Expect(RenewalRecord.KeyName);
+        }
+
+        return transaction.Set(DcsKeys.Leader, value: null).Request;
+    }
+
     /// <returns>Null if the transaction was outdated.</returns>
     private async Task<LeaseResult?> CommitAsync(ZooKeeperChannel channel, bool rewritesKey, Precondition precondition)
     {
         var (listing, id) = (nodes.Cache.Current, channel.Session.Id);
         var replacesKey = listing.Leader is { } key && key.Lease != id;
-        if (nodes.Cache.ConfirmedAt is null || replacesKey || precondition(listing, id) is not null)
+        var isCacheSufficient = nodes.Cache.ConfirmedAt is not null && !replacesKey;
+
+        // An outdated cache can only make the transaction fail. But a refusal is final, so it needs a consistent read.
+        if (!isCacheSufficient || precondition(listing, id) is not null)
         {
             listing = await nodes.RefreshAsync(channel);
             if (precondition(listing, id) is { } refusal)
@@ -88,11 +111,14 @@ internal sealed class ZooKeeperLeaderLock(
             return LeaseResult.Unknown("another agent may have the same name");
         }
 
+        // The server may have granted another session timeout than the ttl that was requested.
         var guarantee = TimeSpan.FromTicks(Math.Min(channel.Session.Timeout.Ticks, connection.Timing.Ttl.Ticks));
         var renewal = RenewalRecord.Format(Self, id, guarantee, listing.Leader?.CreateRevision);
         var transaction = nodes.Begin(listing).Set(RenewalRecord.KeyName, renewal);
-        if (rewritesKey || listing.Leader?.Lease != id)
+        var mustAttachKey = rewritesKey || listing.Leader?.Lease != id;
+        if (mustAttachKey)
         {
+            // A Patroni member writes no renewal, so only these keys show that it has led in the meantime.
             Array.ForEach(LeaderRecords, name => transaction.Expect(name));
             transaction.Attach(DcsKeys.Leader, Self.Value);
         }
@@ -102,11 +128,9 @@ internal sealed class ZooKeeperLeaderLock(
         }
 
         RecordAttempt(id);
-        if (
-            !await nodes.CommitAsync(channel, transaction.Request)
-            || nodes.Cache.Current.Leader is not { } held
-            || held.Lease != id
-        )
+        var isApplied = await nodes.CommitAsync(channel, transaction.Request);
+        var held = nodes.Cache.Current.Leader;
+        if (!isApplied || held?.Lease != id)
         {
             return null;
         }
