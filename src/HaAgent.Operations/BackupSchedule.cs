@@ -18,10 +18,7 @@ public sealed class BackupSchedule
         (BackupScheduleSchema.Verify, new(OperationKind.Verify)),
     ];
 
-    /// <summary>How long a run waits for the operator to resume a failed cutover, whose record it replaces.</summary>
-    private static readonly TimeSpan ResumeTimeout = TimeSpan.FromDays(1);
-
-    /// <summary>When this agent first saw each entry. That stands in for the last run of a new entry.</summary>
+    /// <summary>The last known run of each entry, or else when this agent first saw the entry.</summary>
     private List<ScheduledRun> _seen = [];
 
     /// <summary>Returns the operation that has been due the longest, or null.</summary>
@@ -32,18 +29,17 @@ public sealed class BackupSchedule
             let cron = entry.Setting.ReadOrDefault(dynamicConfig)
             where cron is not null
             let run = new ScheduledRun(entry.Setting.Key, cron.ToString(), now)
-            let last = cluster
-                .Operations.Scheduled.Concat(_seen)
-                .FirstOrDefault(other => other with { At = now } == run, run)
+            // The later time counts, so that a record from the past cannot make a backup due again and again.
+            let known = cluster
+                .Operations.Backups.Scheduled.Concat(_seen)
+                .Where(other => other with { At = now } == run)
+            let last = known.MaxBy(other => other.At) ?? run
             select (entry.Request, Last: last, DueAt: cron.GetNextOccurrence(last.At, TimeZoneInfo.Utc))
         ).ToList();
         _seen = entries.ConvertAll(entry => entry.Last);
-        var delay = cluster.Operations.Last is { State: OperationState.Failed, CanContinue: true }
-            ? ResumeTimeout
-            : TimeSpan.Zero;
         var due =
             from entry in entries
-            where entry.DueAt <= now - delay
+            where entry.DueAt <= now
             orderby entry.DueAt
             select OperationTransitions.Start(cluster, entry.Request, now) with
             {
@@ -51,4 +47,7 @@ public sealed class BackupSchedule
             };
         return due.FirstOrDefault();
     }
+
+    /// <summary>Remembers a run that this agent has started.</summary>
+    public void RecordStart(ScheduledRun run) => _seen.Add(run);
 }

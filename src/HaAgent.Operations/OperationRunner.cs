@@ -2,108 +2,102 @@ using System.Text.Json;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
+using HaAgent.Operations.Execution;
 using HaAgent.Operations.Plans;
+using HaAgent.Operations.Steps;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Operations;
 
-/// <summary>Executes the current step of an operation on this member.</summary>
-/// <returns>Null if the step no longer applies.</returns>
-/// <exception cref="StepFailedException">The step has failed.</exception>
-public delegate Task<StepOutcome?> StepExecutor(ClusterOperation operation, CancellationToken cancellationToken);
-
-/// <summary>Advances the operation. Every agent runs one, and each change is a compare-and-set.</summary>
-/// <param name="cleanUp">Removes the local data of abandoned work. It receives the latest operation.</param>
-public sealed class OperationRunner(
-    NodeName self,
-    IDcs dcs,
-    StepExecutor execute,
-    Func<ClusterOperation?, Task> cleanUp,
-    TimeProvider clock
-)
+/// <summary>Advances the operation of one slot. Every agent does so, and each change is a compare-and-set.</summary>
+public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOperationHost host)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>The client sends its approval right after it has started the operation.</summary>
+    private static readonly TimeSpan ApprovalTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Applies between two steps, when clients may be waiting.</summary>
     private static readonly TimeSpan FastPollInterval = TimeSpan.FromMilliseconds(10);
 
-    private DcsVersion? _cleanedAt;
-    private bool _hasHandledRollback;
+    private (DcsVersion Operation, DcsVersion State)? _cleanedAt;
+    private Instant _nextCleanUpAt = Instant.Never;
+
+    /// <summary>Whether the DCS was rolled back at the last call; null before the first call.</summary>
+    private bool? _wasDcsRolledBack;
 
     /// <summary>Raised after this agent has written a new state.</summary>
     public event Action<ClusterOperation>? Written;
 
-    private ClusterState? Cluster => (dcs.Latest as DcsReading.Available)?.Cluster;
+    private ClusterState? Cluster => (member.Dcs.Latest as DcsReading.Available)?.Cluster;
+
+    private Instant Now => Instant.Now(member.Clock);
+
+    private DcsRecord Key => OperationPlan.GetKey(slot);
+
+    private LastingState RememberedState => member.Status.View?.State.Data.Record.LastingState ?? LastingState.None;
+
+    /// <summary>Returns why the agent's process must not be replaced now, or null if it may be.</summary>
+    public static string? FindRestartObstacle(OperationRecords records, NodeName self)
+    {
+        // During a hold, clients wait for the next step, whichever member executes it.
+        if (records.State.Hold is not null)
+        {
+            return "a restore or an upgrade has stopped the cluster";
+        }
+
+        var busy = new[] { records.Last, records.Backups.Last }.FirstOrDefault(operation =>
+            operation is { IsRunning: true, Current: { } step }
+            && step.Member == self.Value
+            && !StepType.Of(step).AllowsAgentRestart
+        );
+        return busy?.Describe();
+    }
 
     public bool HasWork(ClusterState cluster) =>
-        cluster.Operations.Last is { IsRunning: true } || cluster.OperationsVersion != _cleanedAt;
+        cluster.Operations.GetLast(slot) is { IsRunning: true } || IsCleanUpDue(cluster) || IsStateLost(cluster);
 
     /// <summary>Returns when no operation is running, or the DCS is unavailable or was restored.</summary>
     /// <remarks>Calls must not overlap.</remarks>
     public async Task RunAsync(ClusterState cluster, bool isDcsRolledBack, CancellationToken cancellationToken)
     {
-        // End an operation that a restored DCS has brought back, because its steps may be long past.
-        if (isDcsRolledBack && !_hasHandledRollback && cluster.Operations.Last is { IsOpen: true } stale)
+        // End an operation that a restored DCS has brought back, because its steps may be long past. An agent that has
+        // started after the restore needs the record to show whether the operator's request is newer.
+        if (
+            isDcsRolledBack
+            && cluster.Operations.GetLast(slot) is { IsOpen: true } open
+            && !(_wasDcsRolledBack ?? open.IsAfterDcsRollback)
+        )
         {
-            await WriteAsync(cluster, stale with { State = OperationState.Aborted, Failure = null }, cancellationToken);
+            await CancelAsync(cluster, open, "the DCS was restored from a snapshot", cancellationToken);
             return;
         }
 
-        _hasHandledRollback = isDcsRolledBack;
+        _wasDcsRolledBack = isDcsRolledBack;
         await CleanUpAsync(cancellationToken);
         await RunStepsAsync(cancellationToken);
         await CleanUpAsync(cancellationToken);
     }
 
-    private async Task CleanUpAsync(CancellationToken cancellationToken)
-    {
-        if (_cleanedAt != Cluster?.OperationsVersion && await ReadAsync(cancellationToken) is { } cluster)
-        {
-            _cleanedAt = cluster.OperationsVersion;
-            await cleanUp(cluster.Operations.Last);
-        }
-    }
-
-    private async Task RunStepsAsync(CancellationToken cancellationToken)
-    {
-        var (version, since) = (DcsVersion.Absent, Instant.Now(clock));
-        while (
-            Cluster is { Operations.Last: { IsRunning: true } operation } cluster
-            && !cluster.OperationsVersion.IsOlderThan(version)
-        )
-        {
-            if (cluster.OperationsVersion != version)
-            {
-                (version, since) = (cluster.OperationsVersion, Instant.Now(clock));
-            }
-
-            if (operation.Current?.Member == self.Value)
-            {
-                await RunStepAsync(cluster, operation, cancellationToken);
-            }
-            else if (Advance(cluster, operation, Instant.Now(clock) - since) is { } next)
-            {
-                await WriteAsync(cluster, next, cancellationToken);
-            }
-
-            var isBetweenSteps = operation.Current?.Member == self.Value || Instant.Now(clock) - since < PollInterval;
-            await Task.Delay(isBetweenSteps ? FastPollInterval : PollInterval, clock, cancellationToken);
-        }
-    }
-
-    /// <summary>Stores the operation if the record has not changed since the snapshot.</summary>
+    /// <summary>Stores the operation if its key has not changed since the snapshot.</summary>
     public async Task<WriteOutcome> WriteAsync(
         ClusterState cluster,
         ClusterOperation operation,
         CancellationToken cancellationToken
     )
     {
-        var record = OperationTransitions.Apply(cluster.Operations, operation);
-        var outcome = await dcs.WriteAsync(
-            DcsRecord.Operation,
-            JsonSerializer.Serialize(record, OperationJson.Default.OperationRecord),
-            cluster.OperationsVersion,
-            Instant.Now(clock) + DcsTimeout,
+        var (records, json) = (cluster.Operations, OperationJson.Default);
+        var value =
+            slot == OperationSlot.Runbook
+                ? JsonSerializer.Serialize(records.Runbook with { Last = operation }, json.RunbookRecord)
+                : JsonSerializer.Serialize(OperationTransitions.Apply(records.Backups, operation), json.BackupRecord);
+        var outcome = await member.Dcs.WriteAsync(
+            Key,
+            value,
+            records.GetVersion(slot),
+            Now + DcsTimeout,
             cancellationToken
         );
         if (outcome == WriteOutcome.Written)
@@ -116,14 +110,34 @@ public sealed class OperationRunner(
 
     /// <summary>Returns a linearizable snapshot, or null if the DCS is unavailable.</summary>
     public async Task<ClusterState?> ReadAsync(CancellationToken cancellationToken) =>
-        (await dcs.ReadFreshAsync(Instant.Now(clock) + DcsTimeout, cancellationToken) as DcsReading.Available)?.Cluster;
+        (await member.Dcs.ReadFreshAsync(Now + DcsTimeout, cancellationToken) as DcsReading.Available)?.Cluster;
 
-    /// <summary>Executes the current step without recording it. A failure is returned as the outcome.</summary>
-    public async Task<StepOutcome?> ExecuteAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    /// <summary>Executes a step without recording it. A failure is returned as the outcome.</summary>
+    /// <param name="records">The snapshot from which the step was derived.</param>
+    /// <returns>Null if the step was canceled or must be planned again.</returns>
+    public async Task<StepOutcome?> ExecuteAsync(
+        OperationRecords records,
+        ClusterOperation operation,
+        StepType type,
+        CancellationToken cancellationToken
+    )
     {
+        var step = new StepContext(operation, member, host, cancellationToken);
+        StepOutcome? outcome;
         try
         {
-            return await execute(operation, cancellationToken);
+            await step.DelayAsync(operation.Attempts > 0 ? RetryDelay : TimeSpan.Zero);
+
+            // The HA loop must know the hold and the generation before the step relies on them.
+            await step.WaitAsync("the agent cannot read the DCS", status => HasSeen(status, records));
+            await member.WaitAsync(
+                "haagent.commands_from_dcs is false, and no operator has approved the operation on this member",
+                _ => !type.DiscardsData || host.IsApproved(operation),
+                cancellationToken,
+                ApprovalTimeout
+            );
+            await type.CheckEvidenceAsync(step);
+            outcome = await type.ExecuteAsync(step);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -131,41 +145,204 @@ public sealed class OperationRunner(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return (e as StepFailedException)?.Outcome ?? new("a query or a file access has failed", e.Message);
+            outcome = (e as StepFailedException)?.Outcome ?? new("a query or a file access has failed", e.Message);
+        }
+
+        return outcome is null ? null : step.Tools.SaveOutput(outcome);
+    }
+
+    private static bool HasSeen(NodeStatus status, OperationRecords records) =>
+        status.LastCluster?.Operations is { } seen
+        && !seen.StateVersion.IsOlderThan(records.StateVersion)
+        && !seen.RunbookVersion.IsOlderThan(records.RunbookVersion);
+
+    /// <summary>
+    /// Returns whether this member must write its copy of the state back. Only the leader does, because any other
+    /// member may remember a cluster that the operator has since removed.
+    /// </summary>
+    private bool IsStateLost(ClusterState cluster) =>
+        slot == OperationSlot.Runbook
+        && cluster.LeaderName == member.Status.Name
+        && RememberedState.Revision > cluster.Operations.State.Revision;
+
+    private bool IsCleanUpDue(ClusterState cluster) =>
+        _cleanedAt != (cluster.Operations.GetVersion(slot), cluster.Operations.StateVersion) || Now >= _nextCleanUpAt;
+
+    /// <summary>A newer version may have an operation in progress that this one cannot read.</summary>
+    private bool IsReadable(ClusterState cluster) =>
+        !cluster.IsUnreadable(Key) && !cluster.IsUnreadable(DcsRecord.LastingState);
+
+    private async Task CleanUpAsync(CancellationToken cancellationToken)
+    {
+        var isDue = Cluster is { } cached && (IsCleanUpDue(cached) || IsStateLost(cached));
+        if (!isDue || await ReadAsync(cancellationToken) is not { Operations: var records } cluster)
+        {
+            return;
+        }
+
+        // The old data is put back before the hold ends, so that the HA loop finds it in place.
+        (_cleanedAt, _nextCleanUpAt) = ((records.GetVersion(slot), records.StateVersion), Now + RetryDelay);
+        var isClean = !IsReadable(cluster) || await host.CleanUpAsync(slot, records);
+        if (!await UpdateStateAsync(cluster, cancellationToken) && isClean)
+        {
+            _nextCleanUpAt = Instant.Never;
         }
     }
 
-    private static ClusterOperation? Advance(ClusterState cluster, ClusterOperation operation, TimeSpan unchangedFor)
+    /// <summary>Writes the effects that the operation has at its present stage to the lasting state.</summary>
+    /// <returns>Whether a write was necessary. It may have failed.</returns>
+    private async Task<bool> UpdateStateAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        if (slot != OperationSlot.Runbook || !IsReadable(cluster))
+        {
+            return false;
+        }
+
+        var records = cluster.Operations;
+        var before = (IsStateLost(cluster) ? RememberedState : records.State) with { Hold = null };
+        var state = before;
+        if (records.Last is { IsRunning: true } operation)
+        {
+            var plan = OperationPlan.For(cluster, operation);
+            state = plan.UpdateState(before);
+            state = state.ToJson() == before.ToJson() ? state : state.WithNextRevision(member.Clock.GetUtcNow());
+            state = state with { Hold = plan.Hold };
+        }
+
+        if (state.ToJson() == records.State.ToJson())
+        {
+            return false;
+        }
+
+        await member.Dcs.WriteAsync(
+            DcsRecord.LastingState,
+            state.ToJson(),
+            records.StateVersion,
+            Now + DcsTimeout,
+            cancellationToken
+        );
+        return true;
+    }
+
+    private async Task RunStepsAsync(CancellationToken cancellationToken)
+    {
+        var (version, since) = (DcsVersion.Absent, Now);
+        while (Cluster is { } cluster && cluster.Operations.GetLast(slot) is { IsRunning: true } operation)
+        {
+            var current = cluster.Operations.GetVersion(slot);
+            if (current.IsOlderThan(version) || !IsReadable(cluster))
+            {
+                return;
+            }
+
+            if (current != version)
+            {
+                (version, since) = (current, Now);
+            }
+
+            // The DCS cannot write two keys at once, so the operation advances only when the state has followed it.
+            var hasExecuted =
+                !await UpdateStateAsync(cluster, cancellationToken)
+                && await AdvanceAsync(cluster, operation, Now - since, cancellationToken);
+            var isBetweenSteps = hasExecuted || Now - since < PollInterval;
+            await Task.Delay(isBetweenSteps ? FastPollInterval : PollInterval, member.Clock, cancellationToken);
+        }
+    }
+
+    /// <returns>Whether this member has worked on a step.</returns>
+    private async Task<bool> AdvanceAsync(
+        ClusterState cluster,
+        ClusterOperation operation,
+        TimeSpan unchangedFor,
+        CancellationToken cancellationToken
+    )
+    {
+        if (MustYield(cluster))
+        {
+            await CancelAsync(cluster, operation, "a restore or an upgrade has stopped the cluster", cancellationToken);
+            return false;
+        }
+
+        // The record only proposes a step. The member executes it if its own plan has the same one next.
+        var plan = OperationPlan.For(cluster, operation);
+        if (operation.Current is { } step && step.Member == member.Status.Name.Value && step == plan.NextStep)
+        {
+            await RunStepAsync(cluster, operation, StepType.Of(step), cancellationToken);
+            return true;
+        }
+
+        if (GetNextState(cluster, operation, plan, unchangedFor) is { } next)
+        {
+            await WriteAsync(cluster, next, cancellationToken);
+        }
+
+        return false;
+    }
+
+    private ClusterOperation? GetNextState(
+        ClusterState cluster,
+        ClusterOperation operation,
+        OperationPlan plan,
+        TimeSpan unchangedFor
+    )
     {
         if (operation.Current is { } step)
         {
-            var isAgentGone = cluster.FindMember(new(step.Member)) is null;
-            return isAgentGone ? OperationTransitions.FinishStep(operation, outcome: null) : null;
+            var isLeftToOther =
+                step.Member != member.Status.Name.Value && cluster.FindMember(new(step.Member)) is not null;
+            return isLeftToOther ? null : OperationTransitions.FinishStep(operation, outcome: null);
         }
 
-        var plan = OperationPlan.For(cluster, operation);
         if (plan.FindObstacle() is not { } obstacle)
         {
-            return OperationTransitions.BeginStep(cluster, operation);
+            return OperationTransitions.BeginStep(operation, plan.NextStep);
         }
 
-        return unchangedFor >= plan.ObstacleTimeout ? OperationTransitions.FinishStep(operation, new(obstacle)) : null;
+        return unchangedFor >= plan.ObstacleTimeout
+            ? OperationTransitions.TimeOut(operation, plan.NextStep, obstacle)
+            : null;
     }
 
-    private async Task RunStepAsync(ClusterState cluster, ClusterOperation operation, CancellationToken stopping)
+    /// <summary>A cutover cancels a backup or a restore test, whose data it is about to replace.</summary>
+    private bool MustYield(ClusterState cluster) => slot == OperationSlot.Backup && cluster.Operations.IsCuttingOver;
+
+    private Task<WriteOutcome> CancelAsync(
+        ClusterState cluster,
+        ClusterOperation operation,
+        string cause,
+        CancellationToken cancellationToken
+    ) =>
+        WriteAsync(
+            cluster,
+            operation with
+            {
+                State = OperationState.Aborted,
+                Failure = new(cause),
+                IsAborted = true,
+            },
+            cancellationToken
+        );
+
+    private async Task RunStepAsync(
+        ClusterState cluster,
+        ClusterOperation operation,
+        StepType type,
+        CancellationToken stopping
+    )
     {
         // The cache may still show a step that has finished or was aborted.
-        if ((await ReadAsync(stopping))?.OperationsVersion != cluster.OperationsVersion)
+        var version = cluster.Operations.GetVersion(slot);
+        if ((await ReadAsync(stopping))?.Operations is not { } records || records.GetVersion(slot) != version)
         {
             return;
         }
 
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var work = ExecuteAsync(operation, cancellation.Token);
+        var work = ExecuteAsync(records, operation, type, cancellation.Token);
         try
         {
             // The step continues during a DCS outage, and its outcome is written afterward.
-            while (Cluster is not { } latest || latest.OperationsVersion == cluster.OperationsVersion)
+            while (Cluster is not { } latest || (latest.Operations.GetVersion(slot) == version && !MustYield(latest)))
             {
                 var next = work.IsCompleted ? OperationTransitions.FinishStep(operation, await work) : null;
                 if (next is not null && await WriteAsync(cluster, next, stopping) == WriteOutcome.Written)
@@ -173,7 +350,7 @@ public sealed class OperationRunner(
                     return;
                 }
 
-                var delay = Task.Delay(PollInterval, clock, stopping);
+                var delay = Task.Delay(PollInterval, member.Clock, stopping);
                 await (next is null ? Task.WhenAny(work, delay) : delay);
                 stopping.ThrowIfCancellationRequested();
             }

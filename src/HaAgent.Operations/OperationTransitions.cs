@@ -1,15 +1,19 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Plans;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Operations;
 
 /// <summary>The changes of an operation's state. The functions are pure.</summary>
 public static class OperationTransitions
 {
+    private const int MaxAttempts = 3;
+
     /// <summary>Also resumes an operation: the checks are repeated, and find less to do.</summary>
     public static ClusterOperation Start(ClusterState cluster, OperationRequest request, DateTimeOffset now)
     {
+        var (last, state) = (cluster.Operations.Last, cluster.Operations.State);
         var member = request.Kind switch
         {
             OperationKind.Upgrade => (cluster.LeaderMember ?? cluster.Members.FirstOrDefault())?.Name.Value,
@@ -28,152 +32,203 @@ public static class OperationTransitions
         )
         {
             State = OperationState.Running,
+            Healthy =
+            [
+                .. from other in cluster.Members
+                where other.IsStreaming || (other.IsRunning && other.Name == cluster.LeaderName && !other.Tags.NoStream)
+                select other.Name.Value,
+            ],
 
             // The time keeps the numbers ascending even if the DCS loses the record.
-            Generation = Math.Max(now.ToUnixTimeSeconds(), (cluster.Operations.Last?.Generation ?? 0) + 1),
+            Generation = Math.Max(
+                now.ToUnixTimeSeconds(),
+                Math.Max(last?.Generation ?? 0, state.Generation?.Number ?? 0) + 1
+            ),
         };
     }
 
     /// <summary>Resumes an operation that <see cref="ClusterOperation.CanContinue"/>.</summary>
-    public static ClusterOperation Continue(ClusterOperation operation) =>
-        FinishStep(operation, operation.State == OperationState.Waiting ? new() : null) with
+    public static ClusterOperation Continue(ClusterOperation operation)
+    {
+        operation = FinishStep(operation, operation.State == OperationState.Waiting ? new() : null);
+        return operation with
         {
             State = OperationState.Running,
+            Finished = Array.FindAll(operation.Finished, IsDone),
             Failure = null,
+            Attempts = 0,
             IsAborted = false,
         };
+
+        static bool IsDone(FinishedStep finished) =>
+            finished is { Outcome.Error: null, Step.Action: not StepAction.CheckResult };
+    }
 
     /// <summary>Rolls a cutover back if that is possible, and otherwise only ends the operation.</summary>
     public static ClusterOperation Abort(ClusterState cluster, ClusterOperation operation)
     {
-        var hasUpgradedReplica = operation.Finished.Any(finished =>
-            finished is { Step.Action: StepAction.LinkReplica or StepAction.Rebuild, Outcome.Warning: null }
-        );
-        var hasLostNewPrimary =
-            operation.Request.Kind == OperationKind.Upgrade && cluster.IsUnlocked && !hasUpgradedReplica;
-        var canRollBack = operation.IsCommitted ? hasLostNewPrimary : operation.IsOpen;
-        return operation.IsCutover && canRollBack
-            ? operation with
-            {
-                State = OperationState.Running,
-                Current = null,
-                Failure = operation.Failure ?? new("the operator has aborted it"),
-                IsAborted = true,
-            }
-            : operation with
-            {
-                State = OperationState.Aborted,
-                Failure = null,
-            };
+        if (!CanRollBack(cluster, operation))
+        {
+            return operation with { State = OperationState.Aborted, Failure = null, IsAborted = false };
+        }
+
+        return operation with
+        {
+            State = OperationState.Running,
+            Current = null,
+            Failure = operation.Failure ?? new("the operator has aborted it"),
+            Attempts = 0,
+            IsAborted = true,
+        };
     }
 
     /// <param name="outcome">Null if the step no longer applies, as after a leader change.</param>
-    public static ClusterOperation FinishStep(ClusterOperation operation, StepOutcome? outcome) =>
-        (operation.Current, outcome) switch
+    public static ClusterOperation FinishStep(ClusterOperation operation, StepOutcome? outcome)
+    {
+        if (operation.Current is not { } step || outcome is null)
         {
-            (_, { Error: not null }) => Fail(operation, outcome),
-            ({ } step, not null) => operation with
+            return operation with { Current = null };
+        }
+
+        // The output of a program may contain secrets, and the DCS has more readers than the member's log.
+        outcome = outcome with { Detail = null };
+        if (outcome.Error is null)
+        {
+            return Record(operation, step, outcome);
+        }
+
+        return StepType.Of(step).IsRetried && operation.Attempts + 1 < MaxAttempts
+            ? operation with
             {
                 Current = null,
-                Finished = [.. operation.Finished, new(step, outcome)],
-            },
-            _ => operation with { Current = null },
-        };
+                Attempts = operation.Attempts + 1,
+            }
+            : Fail(operation, step, outcome);
+    }
 
-    internal static ClusterOperation BeginStep(ClusterState cluster, ClusterOperation operation) =>
-        OperationPlan.For(cluster, operation).GetSteps().FirstOrDefault() switch
+    /// <summary>Begins the next step, or ends the operation if none is left.</summary>
+    internal static ClusterOperation BeginStep(ClusterOperation operation, OperationStep? next)
+    {
+        if (next is not null)
         {
-            { Action: StepAction.Inspect } step => operation with { Current = step, State = OperationState.Waiting },
-            { } step => operation with { Current = step },
-            null when operation.Failure is null => operation with { State = OperationState.Succeeded },
-            null => operation with { State = OperationState.RolledBack },
-        };
+            var state = StepType.Of(next).AwaitsOperator ? OperationState.Waiting : OperationState.Running;
+            return operation with { State = state, Current = next, Activity = StepType.Describe(next) };
+        }
 
-    /// <summary>Returns the record with the new state of the operation, and with its lasting effects.</summary>
-    internal static OperationRecord Apply(OperationRecord record, ClusterOperation operation)
+        if (operation.IsRollingBack)
+        {
+            return operation with { State = OperationState.RolledBack };
+        }
+
+        return Array.Find(operation.Finished, finished => finished.Outcome.Error is not null) is { } deferred
+            ? operation with
+            {
+                State = OperationState.Failed,
+                Failure = new(deferred.Outcome.Error),
+            }
+            : operation with
+            {
+                State = OperationState.Succeeded,
+            };
+    }
+
+    /// <summary>Ends the wait for an obstacle, such as a member that is down.</summary>
+    internal static ClusterOperation TimeOut(ClusterOperation operation, OperationStep? next, string obstacle)
+    {
+        if (next is not null && StepType.Of(next).OnFailure == FailureEffect.Defer)
+        {
+            return Record(operation, next, new(obstacle));
+        }
+
+        // The recovery may have taken hours, and the cluster still serves, so keep the copy for the operator.
+        var keepsCopy = operation.HasFinished(StepAction.Recover) && !operation.HasFinished(StepAction.StopCluster);
+        return operation is { IsCutover: true, IsCommitted: false } && !keepsCopy
+            ? operation with
+            {
+                Failure = operation.Failure ?? new(obstacle),
+            }
+            : operation with
+            {
+                State = OperationState.Failed,
+                Failure = new(obstacle),
+            };
+    }
+
+    /// <summary>Returns the record with the new state of a backup or a restore test, and with its result.</summary>
+    internal static BackupRecord Apply(BackupRecord record, ClusterOperation operation)
     {
         var scheduled = record.Scheduled.Prepend(operation.Schedule).OfType<ScheduledRun>();
         record = record with { Last = operation, Scheduled = [.. scheduled.DistinctBy(run => run.Entry)] };
-        return operation switch
+        if (operation.State is not (OperationState.Succeeded or OperationState.Failed))
         {
-            { IsCutover: true } => ApplyCutover(record, operation),
-            { State: OperationState.Succeeded, Request.Kind: OperationKind.DiscardOld } => record with
+            return record;
+        }
+
+        var error = operation.Failure?.Error;
+        var verifiedAt = error is null ? operation.StartedAt : record.VerifiedAt;
+        return operation.Request.Kind == OperationKind.Backup
+            ? record with
             {
-                OldDataOn = null,
-            },
-            { Current: { Action: StepAction.LeaveService, Member: var member } } => record with
+                BackupError = error,
+            }
+            : record with
             {
-                Drained = [.. record.Drained.Union([member])],
-            },
-            {
-                State: OperationState.Succeeded,
-                Request: { Kind: OperationKind.Undrain or OperationKind.Forget, Member: { } member }
-            } => record with
-            {
-                Drained = [.. record.Drained.Except([member])],
-            },
-            { State: OperationState.Succeeded, Request.Kind: OperationKind.Verify } => record with
-            {
-                VerifiedAt = operation.StartedAt,
-                VerifyError = null,
-            },
-            { Failure.Error: { } error, Request.Kind: OperationKind.Verify } => record with { VerifyError = error },
-            { State: OperationState.Succeeded or OperationState.Failed, Request.Kind: OperationKind.Backup } =>
-                record with
+                VerifyError = error,
+                VerifiedAt = verifiedAt,
+            };
+    }
+
+    private static bool CanRollBack(ClusterState cluster, ClusterOperation operation)
+    {
+        if (!operation.IsCommitted)
+        {
+            return operation.IsCutover && operation.IsUnfinished;
+        }
+
+        // While the new data has a leader or a second copy, giving it up would lose commits without need.
+        var hasNewReplica = operation.Finished.Any(finished =>
+            finished
+                is {
+                    Step.Action: StepAction.LinkReplica or StepAction.Rebuild,
+                    Outcome: { Warning: null, Error: null }
+                }
+        );
+        var hasRollbackFailed =
+            operation is { IsAborted: true, State: OperationState.Failed } or { Failure.Warning: not null };
+        return cluster.IsUnlocked && !hasNewReplica && !hasRollbackFailed;
+    }
+
+    private static ClusterOperation Record(ClusterOperation operation, OperationStep step, StepOutcome outcome) =>
+        operation with
+        {
+            Current = null,
+            Attempts = 0,
+            Finished = [.. operation.Finished, new(step, outcome)],
+        };
+
+    private static ClusterOperation Fail(ClusterOperation operation, OperationStep step, StepOutcome outcome)
+    {
+        var error = $"on {step.Member}, {outcome.Error}";
+        switch (StepType.Of(step).OnFailure)
+        {
+            case FailureEffect.RollBack when operation.IsCutover:
+                return operation with { Current = null, Failure = outcome with { Error = error } };
+            case FailureEffect.Warn:
+            case FailureEffect.WarnUnlessCommitted when !operation.IsCommitted:
+                return Record(operation, step, outcome with { Error = null, Warning = error });
+            case FailureEffect.WarnUnlessCommitted when operation.Failure is { } cause:
+                // The operator needs the cause of the rollback more than the reason why it is impossible.
+                return operation with
                 {
-                    BackupError = operation.Failure?.Error,
-                },
-            _ => record,
-        };
-    }
-
-    private static ClusterOperation Fail(ClusterOperation operation, StepOutcome outcome)
-    {
-        var canRollBack =
-            operation
-            is { IsCutover: true, IsCommitted: false }
-                or { Request.Kind: OperationKind.Upgrade, Current.Action: StepAction.StartPrimary };
-        var error = operation.Current is { } step ? $"on {step.Member}, {outcome.Error}" : outcome.Error;
-        var warning = outcome with { Error = null, Warning = error };
-        return operation switch
-        {
-            // The cluster cannot run until this step has succeeded.
-            { Current.Action: StepAction.RestoreKeys, Failure: { } cause } => operation with
-            {
-                Current = null,
-                Failure = cause with { Warning = error },
-            },
-
-            // The target may be reachable although the primary is broken, and the new data is usable without a backup.
-            { Request.Kind: OperationKind.Restore, Current.Action: StepAction.ArchiveWal }
-            or { IsCutover: true, Current.Action: StepAction.Backup } => FinishStep(operation, warning),
-            _ when !canRollBack => operation with { State = OperationState.Failed, Failure = outcome },
-            { Failure: null } => operation with { Current = null, Failure = outcome with { Error = error } },
-
-            // The other members still have the old data.
-            _ => FinishStep(operation, warning),
-        };
-    }
-
-    private static OperationRecord ApplyCutover(OperationRecord record, ClusterOperation operation)
-    {
-        var (member, isRollingBack) = (operation.Request.Member ?? "", operation.Failure is not null);
-        var stopped = operation.GetOutcome(StepAction.StopCluster);
-        var hasBegun = stopped is not null || operation.Current?.Action == StepAction.StopCluster;
-        var isHeld = hasBegun && operation.IsRunning && (isRollingBack || !operation.IsCommitted);
-        var keys = (operation.IsCommitted ? operation.GetOutcome(StepAction.Commit) : stopped)?.Keys;
-
-        // The rollback of a commit must also hold the member that has joined the new generation.
-        var number = operation.Generation + (operation.HasFinished(StepAction.Commit) ? 1 : 0);
-        var keepsOldData = operation is { Request.Kind: OperationKind.Restore, IsCommitted: true };
-        return record with
-        {
-            VerifiedAt = operation is { Request.Kind: OperationKind.Upgrade, IsCommitted: true }
-                ? null
-                : record.VerifiedAt,
-            Hold = isHeld ? new(number, member, StopsServers: stopped is not null) : null,
-            Generation = keys is null ? record.Generation : keys.Generation,
-            OldDataOn = keepsOldData ? [.. (record.OldDataOn ?? []).Union([member])] : record.OldDataOn,
-        };
+                    State = OperationState.Failed,
+                    Failure = cause with { Error = $"{cause.Error}; {outcome.Error}" },
+                };
+            case FailureEffect.Defer:
+                return Record(operation, step, outcome with { Error = error });
+            case FailureEffect.Repeat when operation.Failure is { } cause:
+                return operation with { Current = null, Attempts = 1, Failure = cause with { Warning = error } };
+            default:
+                return operation with { State = OperationState.Failed, Failure = outcome };
+        }
     }
 }

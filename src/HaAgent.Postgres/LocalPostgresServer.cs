@@ -139,8 +139,6 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
     public PostgresDoctor Doctor => new(_context);
 
-    public IServerRestarts Restarts => new ServerRestarts(_context);
-
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
 
@@ -205,7 +203,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public BackupTool GetBackupTool(JsonObject settings) => new(_context, settings);
 
     /// <param name="settings">The local configuration.</param>
-    public LocalCutovers GetCutovers(JsonObject settings) => new(_context, settings);
+    public LocalOperations GetOperations(JsonObject settings) => new(_context, settings);
 
     public void RequestProbe() => _monitor.RequestPoll();
 
@@ -387,6 +385,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
                 cancellationToken
             );
         });
+
+    public Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.Run(() => new ProgramLocator(_context).SelectForAsync(source, cancellationToken), cancellationToken);
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() =>

@@ -38,10 +38,10 @@ internal static class PostgresVersions
     }
 
     /// <summary>
-    /// Downloads PostgreSQL 18 and Debian's newest pgBackRest once. The installed pgBackRest may be too old for
-    /// that version.
+    /// Downloads PostgreSQL 17, 18 and Debian's newest pgBackRest once. The installed pgBackRest may be too old for
+    /// those versions.
     /// </summary>
-    /// <returns>The environment variables with which the tests of a major upgrade find both.</returns>
+    /// <returns>The environment variables with which the tests of a major upgrade find them.</returns>
     /// <exception cref="BuildException">A download failed.</exception>
     public static async Task<Dictionary<string, string>> GetUpgradeEnvironmentAsync(CancellationToken cancellation)
     {
@@ -51,6 +51,7 @@ internal static class PostgresVersions
         await DownloadOnceAsync(prefix, () => UnpackAsync("pgbackrest", prefix, PgBackRest, cancellation));
         return new()
         {
+            ["HAAGENT_TEST_PG17_BIN"] = (await GetAsync(17, cancellation)).BinDirectory,
             ["HAAGENT_TEST_PG18_BIN"] = postgres.BinDirectory,
             ["HAAGENT_TEST_PG18_PGBACKREST"] = Path.Join(prefix, PgBackRest),
         };

@@ -12,24 +12,53 @@ internal static class Generations
     {
         // A hold that a restored DCS has brought back must not stop a server.
         var isObsolete = view.State.Dcs.Rollback is not null && view.IsRunning();
-        if (GetLastCluster(view)?.Operations.Hold is { } hold && hold.Generation > view.State.Data.Record.Generation)
+        if (
+            GetLastCluster(view)?.Operations.State.Hold is { } hold
+            && hold.Generation > view.State.Data.Record.Generation
+        )
         {
             return isObsolete ? null : hold;
         }
 
-        return view.GetMissedGeneration() is { } missed ? new(missed.Number, missed.Leader, StopsServers: true) : null;
+        if (view.GetMissedGeneration() is { } missed)
+        {
+            return new(missed.Number, missed.Leader, StopsServers: true);
+        }
+
+        return view.GetRevokedGeneration() is { } revoked ? new(revoked.Number, Leader: "", StopsServers: true) : null;
+    }
+
+    /// <summary>Returns the generation of the local data if the cluster has returned to its earlier data.</summary>
+    public static ClusterGeneration? GetRevokedGeneration(this NodeView view)
+    {
+        if (
+            GetLastCluster(view) is not { Operations.State.Revoked: [_, ..] all } cluster
+            || view.Directory() is not { } directory
+        )
+        {
+            return null;
+        }
+
+        // The member that created the data may have installed it without saving its node record.
+        return all.Where(revoked =>
+                revoked.Number == view.State.Data.Record.Generation || revoked.Leader == view.Self.Value
+            )
+            .Where(revoked => revoked.SystemIdentifier == directory.SystemIdentifier)
+            .FirstOrDefault(revoked =>
+                revoked.SystemIdentifier != cluster.Initialize
+                || revoked.Timeline == directory.Checkpoint.Timeline.Value
+            );
     }
 
     /// <summary>Returns whether a running restore or upgrade has begun to stop the servers.</summary>
-    public static bool IsCuttingOver(this NodeView view) =>
-        GetLastCluster(view)?.Operations is { Hold: not null } or { Last: { IsCommitted: true, IsRunning: true } };
+    public static bool IsCuttingOver(this NodeView view) => GetLastCluster(view)?.Operations.IsCuttingOver == true;
 
     /// <summary>Returns the generation of the cluster if the local data is from an earlier one, or null.</summary>
     public static ClusterGeneration? GetMissedGeneration(this NodeView view)
     {
         // With another system identifier in the DCS, the operator has replaced the cluster by other means.
         if (
-            GetLastCluster(view) is not { Operations.Generation: { } generation } cluster
+            GetLastCluster(view) is not { Operations.State.Generation: { } generation } cluster
             || cluster.Initialize != generation.SystemIdentifier
         )
         {
@@ -41,8 +70,27 @@ internal static class Generations
         return generation.Number > record.Generation && !isUnrelated ? generation : null;
     }
 
+    /// <summary>Returns an empty node record if the local data has changed its generation; otherwise null.</summary>
+    public static NodeRecord? GetNewRecord(NodeView view)
+    {
+        var old = view.State.Data.Record;
+        if (view.GetMissedGeneration() is { } generation && CanJoin(view, generation))
+        {
+            var isSameSystem = old.SystemIdentifier == generation.SystemIdentifier;
+            var previous = isSameSystem ? old.PreviousSystemIdentifier : old.SystemIdentifier;
+            return new() { Generation = generation.Number, PreviousSystemIdentifier = previous };
+        }
+
+        // The node then joins the generation in force like any other, when its data shows that it may.
+        var isRecordRevoked = GetLastCluster(view)?.Operations.State.IsRevoked(old.Generation) == true;
+        var hasOtherData =
+            view.Postgres.Directory is DataDirectory.Empty or DataDirectory.Initialized
+            && view.GetRevokedGeneration() is null;
+        return isRecordRevoked && hasOtherData && view.IsStoppedAndIdle() ? new() : null;
+    }
+
     /// <summary>Returns whether the data directory has data of the generation, or is about to get a copy.</summary>
-    public static bool CanJoin(NodeView view, ClusterGeneration generation)
+    private static bool CanJoin(NodeView view, ClusterGeneration generation)
     {
         if (view.Directory() is { } directory)
         {
@@ -52,7 +100,8 @@ internal static class Generations
 
         // The operation copies from the leader, because the configured methods may restore a backup of the old data.
         var isLeftToOperation =
-            GetLastCluster(view)?.Operations.Last is { IsCommitted: true } last
+            GetLastCluster(view)?.Operations.Last is { IsCutover: true } last
+            && last.Generation == generation.Number
             && (last.IsRunning || !last.HasFinished(StepAction.StartPrimary));
         return view.Postgres.Directory is DataDirectory.Empty
             && view.IsStoppedAndIdle()

@@ -25,9 +25,11 @@ public sealed partial record NodeState
 
     private DcsRollback? DetectRollback(ClusterState cluster, HaSettings settings, NodeName self, Instant at)
     {
-        // A major upgrade starts again at timeline 1.
-        var generation = cluster.Operations.Hold?.Generation ?? cluster.Operations.Generation?.Number;
-        var timeline = generation > Data.Record.Generation ? Timeline.Unknown : Data.Record.ClusterTimeline;
+        // A major upgrade starts again at timeline 1, and the rollback of a restore returns to a lower timeline.
+        var generation = cluster.Operations.State.Hold?.Generation ?? cluster.Operations.State.Generation?.Number;
+        var isOfOtherData =
+            generation > Data.Record.Generation || cluster.Operations.State.IsRevoked(Data.Record.Generation);
+        var timeline = isOfOtherData ? Timeline.Unknown : Data.Record.ClusterTimeline;
 
         // An agent starts with the configuration that it saved last. In a standby cluster, an older one must not
         // replace that, because it may be from before the demotion.
@@ -130,15 +132,11 @@ public sealed partial record NodeState
     /// <summary>Joins a new generation, and forgets the positions and timelines of the previous one.</summary>
     private NodeState TrackGeneration(NodeView view)
     {
-        if (view.GetMissedGeneration() is not { } generation || !Generations.CanJoin(view, generation))
+        if (Generations.GetNewRecord(view) is not { } record)
         {
             return this;
         }
 
-        var old = Data.Record;
-        var previous =
-            old.SystemIdentifier == generation.SystemIdentifier ? old.PreviousSystemIdentifier : old.SystemIdentifier;
-        var record = new NodeRecord { Generation = generation.Number, PreviousSystemIdentifier = previous };
         var state = this with { Data = DataEvidence.From(record) };
         return view.IsStoppedAndIdle()
             ? state with
@@ -289,6 +287,7 @@ public sealed partial record NodeState
                 IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
                 Upstream = GetLastUpstream(view, record),
+                LastingState = record.LastingState.OrNewer(cluster.Operations.State),
                 Acknowledged = AcknowledgedWal.Update(record.Acknowledged, view, cluster),
             }
         );

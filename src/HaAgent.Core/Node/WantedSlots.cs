@@ -194,7 +194,7 @@ internal static class WantedSlots
         }
 
         // A drain sets the tag too. Copying a logical slot again afterward would need a restart.
-        var isDrained = view.Cluster?.Operations.IsDrained(view.Self) == true;
+        var isDrained = view.Cluster?.Operations.State.IsDrained(view.Self) == true;
         return view.Settings.PermanentSlots.Where(slot => isDrained && sql.Slots.Any(own => own.Name == slot.Name));
     }
 

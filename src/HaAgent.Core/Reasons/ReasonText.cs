@@ -105,7 +105,7 @@ public static class ReasonText
             (ReasonId.DirectoryIncomplete, _) => "removing a data directory whose creation was interrupted",
             (ReasonId.Held, _) => "a restore or a major upgrade is replacing the data",
             (ReasonId.GenerationMissed, _) =>
-                "the data is from before a restore or a major upgrade, so PostgreSQL stays stopped",
+                "a restore, an upgrade or its rollback has made the local data obsolete, so PostgreSQL stays stopped",
             (ReasonId.DirectoryDamaged, _) =>
                 $"not starting PostgreSQL because pg_rewind was interrupted; run haagentctl reinit <cluster> {self}",
             (ReasonId.DirectoryEmptyInPause, _) => "running with empty data directory",

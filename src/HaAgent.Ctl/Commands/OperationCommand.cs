@@ -3,7 +3,6 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Operations;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Operations;
 
@@ -35,12 +34,18 @@ internal sealed class OperationCommand : CtlCommand
 
     private static readonly OptionSpec Wait = new(["--wait"], OptionKind.Flag, "With status, wait for the end.");
 
+    private static readonly OptionSpec Backup = new(
+        ["--backup"],
+        OptionKind.Flag,
+        "Select the latest backup or restore test, which can run beside another operation."
+    );
+
     public override CommandSpec Spec { get; } =
         new(
             "operation",
             "Show, resume or abort a rollout or another operation.",
             [Action, CommonOptions.OptionalCluster],
-            [Wait, .. StartOptions]
+            [Wait, Backup, .. StartOptions]
         )
         {
             Topic = CommandTopic.MemberManagement,
@@ -65,7 +70,7 @@ internal sealed class OperationCommand : CtlCommand
     {
         var (cluster, client) = (await context.Dcs.ReadAsync(), new OperationClient(context));
         NameResolver.CheckExists(context, cluster, context.ClusterName);
-        switch (args.GetFirst(Action), cluster.Operations.Last)
+        switch (args.GetFirst(Action), args.Has(Backup) ? cluster.Operations.Backups.Last : Select(cluster.Operations))
         {
             case ("status", null):
                 context.Terminal.WriteLine("No operation is recorded.");
@@ -74,11 +79,7 @@ internal sealed class OperationCommand : CtlCommand
                 await client.FollowAsync(running);
                 break;
             case ("status", { } last):
-                context.Terminal.WriteLine($"Started: {IsoTime.FormatWithSpace(last.StartedAt)}");
-                context.Terminal.Out.Write(
-                    string.Concat(OperationClient.DescribeProgress(cluster, last).Select(line => $"  {line}\n"))
-                );
-                client.PrintResult(last);
+                await client.ShowAsync(last);
                 break;
             case ("resume", { CanContinue: true } waiting):
                 await client.ContinueAsync(waiting, args.Has(DryRunReport.Option));
@@ -88,17 +89,19 @@ internal sealed class OperationCommand : CtlCommand
                 break;
             case ("abort", { CanAbort: true } open):
                 context.Terminal.WriteLine($"Status: {open.Describe()}");
-                if (open.IsCommitted && OperationTransitions.Abort(cluster, open).IsRunning)
+                if (open.IsCommitted)
                 {
                     context.Terminal.WriteLine(
-                        "Warning: This returns to the old version. Any commits on the new version are lost."
+                        OperationTransitions.Abort(cluster, open).IsRunning
+                            ? "Warning: This returns to the old data. Any commits on the new data are lost."
+                            : "Warning: The cutover cannot be undone. This only leaves the remaining steps undone."
                     );
                 }
 
                 if (!args.Has(DryRunReport.Option))
                 {
                     await context.ConfirmAsync("Abort it?", "Nothing was changed.");
-                    await client.AbortAsync();
+                    await client.AbortAsync(open.Slot);
                 }
 
                 break;
@@ -106,4 +109,13 @@ internal sealed class OperationCommand : CtlCommand
                 throw new CtlException($"There is no operation to {args.GetFirst(Action)}.");
         }
     }
+
+    /// <summary>Returns the operation that needs the operator's attention, or else the one that began last.</summary>
+    private static ClusterOperation? Select(OperationRecords records) =>
+        (records.Last, records.Backups.Last) switch
+        {
+            ({ CanAbort: true } runbook, _) => runbook,
+            (var runbook, { } backup) when backup.IsRunning || !(runbook?.StartedAt > backup.StartedAt) => backup,
+            var (runbook, _) => runbook,
+        };
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -14,7 +13,7 @@ internal sealed class RestoreCommand : CtlCommand
     private static readonly OptionSpec ToTime = new(
         ["--to-time"],
         OptionKind.Text,
-        "Keep the commits up to this time. The default time zone is the local one.",
+        "Keep the commits up to this time. It may end with an offset or a zone name; the default is the local zone.",
         "TIME"
     );
     private static readonly OptionSpec ToLsn = new(["--to-lsn"], OptionKind.Text, "Stop after this LSN.", "LSN");
@@ -76,7 +75,7 @@ internal sealed class RestoreCommand : CtlCommand
             ? new(OperationKind.DiscardOld)
             : new(OperationKind.Restore, args.GetText(Member))
             {
-                Target = ParseTarget(args),
+                Target = ParseTarget(args, context.Clock.LocalTimeZone),
                 SkipInspection = args.Has(CommonOptions.Force) && !args.Has(Inspect),
             };
         var client = new OperationClient(context);
@@ -85,13 +84,21 @@ internal sealed class RestoreCommand : CtlCommand
             && !args.Has(Inspect)
         )
         {
+            // With --force, a restore waits only if the restored data has a defect.
+            if (request.SkipInspection)
+            {
+                throw new CtlException(
+                    "The restored data has a defect, so the cluster keeps its present data. Run haagentctl operation abort and choose an earlier target, or accept the defect with haagentctl operation resume."
+                );
+            }
+
             await client.ContinueAsync(waiting, isDryRun: false);
         }
     }
 
-    private static RestoreTarget ParseTarget(ParsedArguments args) =>
+    private static RestoreTarget ParseTarget(ParsedArguments args, TimeZoneInfo localZone) =>
         new(
-            args.GetText(ToTime) is { } time ? ParseTime(time) : null,
+            args.GetText(ToTime) is { } time ? TargetTime.Parse(time, localZone) : null,
             args.GetText(ToLsn) is { } lsn ? ParseLsn(lsn) : null,
             args.GetText(ToName),
             args.Has(ToEnd),
@@ -104,17 +111,6 @@ internal sealed class RestoreCommand : CtlCommand
                 ),
             }
         );
-
-    /// <summary>Requires the year first, because the order of day and month would otherwise be a guess.</summary>
-    private static DateTimeOffset ParseTime(string text) =>
-        text is [_, _, _, _, '-', ..]
-        && DateTimeOffset.TryParse(
-            text.Replace(" UTC", "Z", StringComparison.Ordinal),
-            CultureInfo.InvariantCulture,
-            out var time
-        )
-            ? time
-            : throw new CtlException($"--to-time is \"{text}\". Specify a time such as \"2026-03-01 09:30:00+01\".");
 
     private static ulong ParseLsn(string text) =>
         Lsn.TryParse(text, out var lsn)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
@@ -8,8 +9,10 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Operations;
 using HaAgent.Operations.Plans;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Ctl.Operations;
 
@@ -18,15 +21,24 @@ internal sealed class OperationClient(CtlContext context)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     private readonly HashSet<string> _printed = [];
+    private readonly Dictionary<StepOutput, string> _outputs = [];
+    private ClusterState _cluster = ClusterState.Empty;
 
     /// <returns>The operation as it has ended, or waits for the operator; null after a dry run.</returns>
     public async Task<ClusterOperation?> RunAsync(OperationRequest request, bool isDryRun)
     {
-        var cluster = await context.Dcs.ReadAsync();
+        var cluster = await ReadAsync();
         var settings = ClusterConfig.From(cluster).Settings ?? HaSettings.Default;
         var operation = OperationTransitions.Start(cluster, request, context.Clock.GetUtcNow());
+        if (request.Target?.Time is { } time)
+        {
+            Print($"Target: {request.Target.Format(time)}");
+        }
+
         if (OperationPlan.For(cluster, operation).FindRefusal(settings) is { } refusal)
         {
             throw Refuse(request, refusal);
@@ -47,6 +59,7 @@ internal sealed class OperationClient(CtlContext context)
             operation.Request,
             OperationJson.Default.ClusterOperation
         );
+        await ApproveAsync(started);
         Print("The agents continue even if this command is interrupted.");
         return await FollowAsync(started);
     }
@@ -54,7 +67,7 @@ internal sealed class OperationClient(CtlContext context)
     /// <summary>Continues an operation at its current step.</summary>
     public async Task ContinueAsync(ClusterOperation operation, bool isDryRun)
     {
-        var cluster = await context.Dcs.ReadAsync();
+        var cluster = await ReadAsync();
         PrintPlan(
             OperationPlan.For(cluster, OperationTransitions.Continue(operation)),
             ClusterConfig.From(cluster).Settings ?? HaSettings.Default
@@ -65,29 +78,58 @@ internal sealed class OperationClient(CtlContext context)
                 $"Continue the {operation.Request}?",
                 $"Nothing was changed: {operation.Describe()}."
             );
-            _printed.UnionWith(DescribeProgress(cluster, operation));
-            await FollowAsync(
-                await SendToAnyAsync(HttpMethod.Post, "resume-operation", null, OperationJson.Default.ClusterOperation)
+            var resumed = await SendToAnyAsync(
+                HttpMethod.Post,
+                "resume-operation",
+                null,
+                OperationJson.Default.ClusterOperation
             );
+
+            // Approve what the operator has seen, because the record may have been replaced during the question.
+            await ApproveAsync(OperationTransitions.Continue(operation));
+            _printed.Clear();
+            _printed.UnionWith(await DescribeProgressAsync(resumed));
+            await FollowAsync(resumed);
         }
     }
 
-    public async Task AbortAsync()
+    /// <exception cref="CtlException">The cluster is not as it was before the operation.</exception>
+    public async Task AbortAsync(OperationSlot slot)
     {
-        var aborted = await SendToAnyAsync(
-            HttpMethod.Delete,
-            "operation",
-            null,
-            OperationJson.Default.ClusterOperation
-        );
-        _printed.UnionWith(DescribeProgress(ClusterState.Empty, aborted));
+        var path = slot == OperationSlot.Backup ? "backup" : "operation";
+        var aborted = await SendToAnyAsync(HttpMethod.Delete, path, null, OperationJson.Default.ClusterOperation);
+        _printed.UnionWith(await DescribeProgressAsync(aborted));
         var ended = await WaitAsync(aborted);
-        if (ended.State == OperationState.Failed)
+        if (ended.State == OperationState.Failed || ended.IsCommitted)
         {
-            PrintResult(ended);
+            throw await DescribeFailureAsync(ended);
+        }
+
+        var deadline = context.Clock.GetUtcNow() + StartTimeout;
+        var mustRestart = ended.HasFinished(StepAction.StopCluster) && ended.Healthy is [_, ..];
+        while (
+            mustRestart && (await TryReadAsync())?.LeaderMember is not { IsRunning: true, Role: PostgresRole.Primary }
+        )
+        {
+            if (context.Clock.GetUtcNow() > deadline)
+            {
+                throw new CtlException($"{ended.Describe()}, but no primary has started. See haagentctl why.");
+            }
+
+            await context.SleepAsync(PollInterval);
         }
 
         Print($"Success: {ended.Describe()}");
+    }
+
+    /// <summary>Prints the steps so far, and the state.</summary>
+    /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
+    public async Task ShowAsync(ClusterOperation operation)
+    {
+        await ReadAsync();
+        Print($"Started: {IsoTime.FormatWithSpace(operation.StartedAt)}");
+        (await DescribeProgressAsync(operation)).ForEach(line => context.Terminal.WriteLine($"  {line}"));
+        await PrintResultAsync(operation);
     }
 
     public Task<BackupInfo[]> ListBackupsAsync() =>
@@ -98,16 +140,18 @@ internal sealed class OperationClient(CtlContext context)
     public async Task<ClusterOperation> FollowAsync(ClusterOperation operation)
     {
         var ended = await WaitAsync(operation);
-        PrintResult(ended);
+        await PrintResultAsync(ended);
         return ended;
     }
+
+    private async Task<ClusterState> ReadAsync() => _cluster = await context.Dcs.ReadAsync();
 
     /// <summary>The operation outlasts an outage of the DCS, so its progress does too.</summary>
     private async Task<ClusterState?> TryReadAsync()
     {
         try
         {
-            return await context.Dcs.ReadAsync();
+            return await ReadAsync();
         }
         catch (CtlException e)
         {
@@ -135,74 +179,136 @@ internal sealed class OperationClient(CtlContext context)
             }
 
             operation =
-                cluster.Operations.Last is { } last && last.StartedAt == operation.StartedAt
+                cluster.Operations.GetLast(operation.Slot) is { } last && last.StartedAt == operation.StartedAt
                     ? last
                     : throw new CtlException(
                         "Another operation has begun. haagentctl events shows how this one ended."
                     );
-            PrintOnce(DescribeProgress(cluster, operation));
+            PrintOnce(await DescribeProgressAsync(operation));
         }
 
         return operation;
     }
 
     /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
-    public void PrintResult(ClusterOperation operation)
+    private async Task PrintResultAsync(ClusterOperation operation)
     {
-        if (operation is { State: OperationState.RolledBack, IsAborted: true })
-        {
-            throw new CtlException($"{operation.Describe()}. The cluster has its previous data.");
-        }
-
         if (operation.State is OperationState.Failed or OperationState.Aborted or OperationState.RolledBack)
         {
-            var purpose = operation.State == OperationState.RolledBack ? "try again" : "continue";
-            throw new CtlException(
-                $"{operation.Describe()}.{Quote(operation.Failure)}\nTo {purpose}, run haagentctl operation resume."
-            );
+            throw await DescribeFailureAsync(operation);
+        }
+
+        // The warnings may have scrolled out of sight, and several of them leave work for the operator.
+        var warnings = operation.Finished.Select(finished => finished.Outcome.Warning).OfType<string>();
+        foreach (var warning in operation.IsOpen ? [] : warnings.Distinct())
+        {
+            Print($"Warning: {warning}");
         }
 
         Print($"{(operation.IsOpen ? "Status" : "Success")}: {operation.Describe()}");
     }
 
-    public static IEnumerable<string> DescribeProgress(ClusterState cluster, ClusterOperation operation)
+    private async Task<CtlException> DescribeFailureAsync(ClusterOperation operation)
     {
+        List<string> lines = [$"{operation.Describe()}.{Quote(await ReadOutputAsync(operation.Failure))}"];
+        if (operation.CanContinue)
+        {
+            var remaining = OperationPlan.For(_cluster, OperationTransitions.Continue(operation)).GetSteps();
+            lines.Add("These steps are not done:");
+            lines.AddRange(remaining.Select(step => PrintableText.Escape($"  {StepType.Describe(step)}")));
+        }
+
+        lines.Add(
+            operation switch
+            {
+                { State: OperationState.RolledBack, IsAborted: true } => "The cluster has its previous data.",
+                { Slot: OperationSlot.Backup } => "To try again, run haagentctl operation resume --backup.",
+                { State: OperationState.RolledBack } => "To try again, run haagentctl operation resume.",
+                _ => "To continue, run haagentctl operation resume.",
+            }
+        );
+        return new(string.Join('\n', lines));
+    }
+
+    private async Task<List<string>> DescribeProgressAsync(ClusterOperation operation)
+    {
+        var lines = new List<string>();
         var steps = operation.Current is { } current
             ? operation.Finished.Append(new(current, new()))
             : operation.Finished;
-        var lines = steps.Where(entry => !entry.Step.IsCheck).SelectMany(DescribeStep);
-        return
-            operation is { IsRunning: true, Current: null }
-            && OperationPlan.For(cluster, operation).FindObstacle() is { } obstacle
-            ? lines.Append(PrintableText.Escape($"waiting: {obstacle}"))
-            : lines;
+        foreach (var (index, (step, outcome)) in steps.Where(entry => !StepType.Of(entry.Step).IsCheck).Index())
+        {
+            Add($"{index + 1}. ", StepType.Describe(step));
+            Add("   ", outcome.Note);
+            Add("   warning: ", outcome.Warning);
+            Add("   failed: ", outcome.Error);
+            Array.ForEach((await ReadOutputAsync(outcome))?.Split('\n') ?? [], line => Add("     ", line.Trim()));
+        }
+
+        if (operation.IsRunning)
+        {
+            Add("waiting: ", operation.Failure?.Warning);
+            Add("waiting: ", operation.Current is null ? OperationPlan.For(_cluster, operation).FindObstacle() : null);
+            Add("   ", operation.Attempts > 0 ? $"attempt {operation.Attempts} has failed; trying again" : null);
+        }
+
+        return lines;
+
+        void Add(string prefix, string? text) =>
+            lines.AddRange(text is null ? [] : [PrintableText.Escape(prefix + text)]);
     }
 
-    private static IEnumerable<string> DescribeStep(FinishedStep entry, int index)
+    /// <summary>Fetches the output of a step from its member, because the DCS must not hold it.</summary>
+    private async Task<string?> ReadOutputAsync(StepOutcome? outcome)
     {
-        yield return PrintableText.Escape($"{index + 1}. {entry.Step}");
-        if (entry.Outcome.Note is { } note)
+        if (outcome?.Output is not { } output)
         {
-            yield return PrintableText.Escape($"   {note}");
+            return null;
         }
 
-        if (entry.Outcome.Warning is { } warning)
+        if (!_outputs.ContainsKey(output) && _cluster.FindMember(new(output.Member)) is { } member)
         {
-            yield return PrintableText.Escape($"   warning: {warning}") + Quote(entry.Outcome);
+            var body = JsonSerializer.SerializeToNode(output, OperationJson.Default.StepOutput);
+            if (await PostAsync(member, "operation-output", body) is { Status: 200 } reply)
+            {
+                _outputs[output] = reply.Text;
+            }
         }
+
+        _outputs.TryAdd(output, $"The log of {output.Member} has the details.");
+        return _outputs[output];
     }
+
+    /// <summary>A member with <c>commands_from_dcs: false</c> needs this, and reports it if it is missing.</summary>
+    private async Task ApproveAsync(ClusterOperation operation)
+    {
+        var body = JsonSerializer.SerializeToNode(operation, OperationJson.Default.ClusterOperation);
+        var members = _cluster.Members.Where(member => member.RunsHaAgent);
+        await Task.WhenAll(members.Select(member => PostAsync(member, "approve-operation", body?.DeepClone())));
+    }
+
+    private Task<MemberReply> PostAsync(Member member, string path, JsonNode? body) =>
+        context.Api.SendAsync(HttpMethod.Post, member, path, body?.AsObject(), ShortTimeout);
 
     private static CtlException Refuse(OperationRequest request, string cause, StepOutcome? outcome = null) =>
-        new(PrintableText.Escape($"The {request} cannot start: {cause}. Nothing was changed.") + Quote(outcome));
+        new(
+            PrintableText.Escape($"The {request} cannot start: {cause}. Nothing was changed.") + Quote(outcome?.Detail)
+        );
 
-    private static string Quote(StepOutcome? outcome) =>
-        outcome?.Detail is { } detail ? $"\n  {PrintableText.Escape(detail, keep: "\n")}" : "";
+    private static string Quote(string? output) =>
+        string.Concat((output?.Split('\n') ?? []).Select(line => $"\n  {PrintableText.Escape(line.Trim())}"));
 
     private async Task<ClusterOperation> RunChecksAsync(ClusterState cluster, ClusterOperation operation)
     {
         Print("Checks:");
-        Print("  ok       no other operation is running, and the members are ready");
-        foreach (var step in OperationPlan.For(cluster, operation).GetSteps().Where(step => step.IsCheck).ToList())
+        Print("  ok       no conflicting operation is running, and the members are ready");
+        foreach (
+            var step in OperationPlan
+                .For(cluster, operation)
+                .GetSteps()
+                .Where(step => StepType.Of(step).IsCheck)
+                .ToList()
+        )
         {
             var member = cluster.Members.First(member => member.Name.Value == step.Member);
             var reply = await SendAsync(HttpMethod.Post, member, "check-operation", operation.Request);
@@ -214,7 +320,7 @@ internal sealed class OperationClient(CtlContext context)
 
             var result = outcome.Pending?.ToString() switch
             {
-                null => outcome.Note ?? $"{step}",
+                null => outcome.Note ?? StepType.Describe(step),
                 "" => $"{step.Member} needs no restart",
                 var changes => $"{step.Member} needs a restart for {changes}",
             };
@@ -224,6 +330,7 @@ internal sealed class OperationClient(CtlContext context)
                 Print($"  warning  {warning}");
             }
 
+            Array.ForEach(outcome.Detail?.Split('\n') ?? [], line => Print($"           {line.Trim()}"));
             operation = OperationTransitions.FinishStep(operation with { Current = step }, outcome);
         }
 
@@ -241,13 +348,11 @@ internal sealed class OperationClient(CtlContext context)
         Print(steps.Count > 0 ? "Steps:" : "Steps: None.");
         foreach (var (index, step) in steps.Index())
         {
-            Print($"  {plan.FinishedStepCount + index + 1}. {step}");
+            Print($"  {plan.FinishedStepCount + index + 1}. {StepType.Describe(step)}");
         }
 
         Print(
-            steps.Exists(step =>
-                step.Action is StepAction.Switchover or StepAction.RestartLeader or StepAction.StopCluster
-            )
+            steps.Exists(step => StepType.Of(step).InterruptsWrites)
                 ? "Interruption of writes: Once, usually for seconds. Clients of a managed PgBouncer only wait."
                 : "Interruption of writes: None."
         );
@@ -267,7 +372,7 @@ internal sealed class OperationClient(CtlContext context)
     )
         where T : class
     {
-        foreach (var member in (await context.Dcs.ReadAsync()).Members.Where(member => member.RunsHaAgent))
+        foreach (var member in (await ReadAsync()).Members.Where(member => member.RunsHaAgent))
         {
             if (await SendAsync(method, member, path, request) is { IsUnsent: false } reply)
             {

@@ -252,7 +252,8 @@ internal sealed class KeyCache(NodeName self)
             DcsKeys.Leader => hasNewValue || (!isOwnWrite && hasNewIdentity),
 
             // The REST API of this process writes these keys, so the HA loop must also be notified of local writes.
-            DcsKeys.Failover or DcsKeys.Config or DcsKeys.Operation => hasNewValue,
+            DcsKeys.Failover or DcsKeys.Config or DcsKeys.Operation or DcsKeys.LastingState or DcsKeys.Backup =>
+                hasNewValue,
             _ => hasNewValue && !isOwnWrite && !isOwnLeasedMemberKey,
         };
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization.Metadata;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
@@ -69,8 +70,7 @@ public static class ClusterStateParser
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
-            Operations = ReadOperations(Find(DcsKeys.Operation), last, problems),
-            OperationsVersion = Find(DcsKeys.Operation)?.Version ?? DcsVersion.Absent,
+            Operations = ReadOperations(Find, last.Operations, problems),
             Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
@@ -94,20 +94,41 @@ public static class ClusterStateParser
             .DefaultIfEmpty()
             .MaxBy(version => version.ToNumber());
 
-    private static OperationRecord ReadOperations(RecordValue? key, ClusterState last, RecordProblems problems)
+    private static OperationRecords ReadOperations(
+        Func<string, RecordValue?> find,
+        OperationRecords last,
+        RecordProblems problems
+    )
     {
-        if (key is null)
+        // The last valid state stays in force, but no step of an unreadable operation may run.
+        var (none, json) = (OperationRecords.None, OperationJson.Default);
+        return new(
+            Read(DcsKeys.LastingState, json.LastingState, none.State) ?? last.State,
+            Read(DcsKeys.Operation, json.RunbookRecord, none.Runbook) ?? none.Runbook,
+            Read(DcsKeys.Backup, json.BackupRecord, none.Backups) ?? none.Backups
+        )
         {
-            return OperationRecord.None;
-        }
+            StateVersion = find(DcsKeys.LastingState)?.Version ?? DcsVersion.Absent,
+            RunbookVersion = find(DcsKeys.Operation)?.Version ?? DcsVersion.Absent,
+            BackupsVersion = find(DcsKeys.Backup)?.Version ?? DcsVersion.Absent,
+        };
 
-        if (JsonInput.Deserialize(key.Value, OperationJson.Default.OperationRecord) is { } record)
+        T? Read<T>(string name, JsonTypeInfo<T> type, T absent)
+            where T : VersionedRecord
         {
-            return record;
-        }
+            if (find(name) is not { } key)
+            {
+                return absent;
+            }
 
-        problems.Add(key, "the value is not an operation that this version knows");
-        return last.Operations with { Last = null };
+            if (JsonInput.Deserialize(key.Value, type) is { } record && record.IsSupported())
+            {
+                return record;
+            }
+
+            problems.Add(key, "the value does not have a format that this version knows");
+            return null;
+        }
     }
 
     private static string ReadInitialize(RecordValue key, RecordProblems problems)

@@ -31,6 +31,8 @@ public sealed class DcsKeys
 
     internal const string PoolerPause = "haagent/pooler_pause";
     internal const string Operation = "haagent/operation";
+    internal const string LastingState = "haagent/state";
+    internal const string Backup = "haagent/backup";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
@@ -79,6 +81,8 @@ public sealed class DcsKeys
             DcsRecord.VoluntaryFailover => VoluntaryFailover,
             DcsRecord.PoolerPause => PoolerPause,
             DcsRecord.Operation => Operation,
+            DcsRecord.LastingState => LastingState,
+            DcsRecord.Backup => Backup,
             DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };

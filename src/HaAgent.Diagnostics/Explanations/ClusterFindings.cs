@@ -3,7 +3,6 @@ using System.Text.Json;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.Quantities;
 
@@ -310,7 +309,7 @@ public static class ClusterFindings
             );
         }
 
-        if (record.BackupError is { } backup)
+        if (record.Backups.BackupError is { } backup)
         {
             yield return FindingCatalog.BackupFailed.Warning(
                 "the last backup has failed",
@@ -320,7 +319,7 @@ public static class ClusterFindings
             );
         }
 
-        if (record.VerifyError is { } test)
+        if (record.Backups.VerifyError is { } test)
         {
             yield return FindingCatalog.RestoreTestFailed.Critical(
                 "the last restore test has failed",
@@ -330,14 +329,7 @@ public static class ClusterFindings
             );
         }
 
-        if (
-            record.Last is
-            {
-                Failure: not null,
-                IsAborted: false,
-                Request.Kind: not (OperationKind.Backup or OperationKind.Verify)
-            } last
-        )
+        if (record.Last is { Failure: not null, IsAborted: false } last)
         {
             yield return FindingCatalog.OperationFailed.Warning(
                 last.Describe(),

@@ -74,10 +74,7 @@ public sealed record ClusterState
     /// <summary>The version of <c>/haagent/pooler_pause</c>, even if its value is invalid.</summary>
     public DcsVersion PoolerPauseVersion { get; init; }
 
-    public OperationRecord Operations { get; init; } = OperationRecord.None;
-
-    /// <summary>The version of <c>/haagent/operation</c>, even if its value is invalid.</summary>
-    public DcsVersion OperationsVersion { get; init; }
+    public OperationRecords Operations { get; init; } = OperationRecords.None;
 
     /// <summary>
     /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.
@@ -100,7 +97,13 @@ public sealed record ClusterState
     /// a timeline that a member has reserved for a promotion but not yet started.
     /// </summary>
     public Timeline HighestTimeline =>
-        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
+        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline, HighestRevokedTimeline);
+
+    /// <summary>The timeline of the last restore that was rolled back. A lost member may still have its WAL.</summary>
+    private Timeline HighestRevokedTimeline =>
+        Timeline.FromInput(
+            Operations.State.Revoked.LastOrDefault(revoked => revoked.SystemIdentifier == Initialize)?.Timeline
+        );
 
     /// <summary>The timeline of the last primary, even if it has not written <c>/history</c>.</summary>
     public Timeline LastPrimaryTimeline => Timeline.Max(ClusterTimeline, Status.Timeline);

@@ -68,6 +68,8 @@ public enum DcsRecord
     VoluntaryFailover,
     PoolerPause,
     Operation,
+    LastingState,
+    Backup,
 
     /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
     Leader,

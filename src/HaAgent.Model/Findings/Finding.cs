@@ -35,6 +35,10 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
 
     public bool IsSilenced { get; init; }
 
+    /// <summary>Whether PostgreSQL has not loaded its own certificate. Only the member itself knows this.</summary>
+    [JsonIgnore]
+    public bool IsOfServerCertificate { get; init; }
+
     /// <summary>The section of the manual that describes the finding.</summary>
     public string Docs => $"docs/reference/findings.md#{Id}";
 

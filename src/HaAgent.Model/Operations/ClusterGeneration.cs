@@ -5,7 +5,14 @@ namespace HaAgent.Model.Operations;
 /// <param name="Leader">The member that has created the data.</param>
 /// <param name="Timeline">The first timeline. No older data with this system identifier has reached it.</param>
 public sealed record ClusterGeneration(long Number, string Leader, string SystemIdentifier, uint Timeline)
+    : ExtensibleRecord
 {
+    /// <summary>When the data was completed.</summary>
+    public DateTimeOffset CreatedAt { get; init; }
+
+    /// <summary>When the cluster was last upgraded, or null.</summary>
+    public DateTimeOffset? UpgradedAt { get; init; }
+
     /// <summary>
     /// The timelines that the latest restores have abandoned, the oldest first; null after an upgrade.
     /// </summary>
@@ -27,5 +34,6 @@ public sealed record GenerationKeys(
     string Timelines,
     string? Sync = null,
     string? Status = null,
-    ClusterGeneration? Generation = null
-);
+    ClusterGeneration? Generation = null,
+    string[]? OldDataOn = null
+) : ExtensibleRecord;

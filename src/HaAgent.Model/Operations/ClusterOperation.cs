@@ -4,8 +4,9 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Operations;
 
-/// <summary>A procedure that the agents carry out step by step. See docs/adr/0068-cluster-operations.md.</summary>
+/// <summary>Work that the agents carry out step by step. See docs/adr/0068-cluster-operations.md.</summary>
 /// <param name="Members">The members at the start. A member that joins later takes no part.</param>
+/// <param name="Finished">The steps that have ended. One with an error is repeated when the operation is resumed.</param>
 /// <param name="Current">The step in progress, or the one at which the operation has stopped.</param>
 /// <param name="Failure">
 /// Null unless the operation has failed. If it is still running, it rolls back, and a warning states what blocks that.
@@ -17,7 +18,7 @@ public sealed record ClusterOperation(
     FinishedStep[] Finished,
     OperationStep? Current = null,
     StepOutcome? Failure = null
-)
+) : ExtensibleRecord
 {
     public required OperationState State { get; init; }
 
@@ -30,18 +31,40 @@ public sealed record ClusterOperation(
     /// <summary>The <see cref="ClusterGeneration.Number"/> that a cutover would create.</summary>
     public long Generation { get; init; }
 
+    /// <summary>The text of <see cref="Current"/>.</summary>
+    public string? Activity { get; init; }
+
+    /// <summary>The failed attempts since a step has last ended.</summary>
+    public int Attempts { get; init; }
+
+    /// <summary>The leader and the streaming replicas at the start. They must be healthy at the end too.</summary>
+    public string[]? Healthy { get; init; }
+
     /// <summary>Whether the operator has requested the rollback.</summary>
     public bool IsAborted { get; init; }
 
+    /// <summary>Whether the operator's latest request came while a rollback of the DCS was not yet repaired.</summary>
+    public bool IsAfterDcsRollback { get; init; }
+
+    [JsonIgnore]
+    public OperationSlot Slot =>
+        Request.Kind is OperationKind.Backup or OperationKind.Verify ? OperationSlot.Backup : OperationSlot.Runbook;
+
     [JsonIgnore]
     public bool IsRunning => State == OperationState.Running;
+
+    [JsonIgnore]
+    public bool IsRollingBack => IsRunning && Failure is not null;
 
     /// <summary>Whether the operation keeps others from starting.</summary>
     [JsonIgnore]
     public bool IsOpen => State is OperationState.Running or OperationState.Waiting;
 
     [JsonIgnore]
-    public bool CanAbort => IsOpen || CanContinue || Failure is not null;
+    public bool IsUnfinished => IsOpen || CanContinue;
+
+    [JsonIgnore]
+    public bool CanAbort => IsUnfinished || Failure is not null;
 
     /// <summary>Whether the operation replaces the data of all members.</summary>
     [JsonIgnore]
@@ -54,7 +77,13 @@ public sealed record ClusterOperation(
     /// <summary>Whether the operation can continue at its current step. Any other must start again.</summary>
     [JsonIgnore]
     public bool CanContinue =>
-        State == OperationState.Waiting || (IsCommitted && State is OperationState.Failed or OperationState.Aborted);
+        State switch
+        {
+            OperationState.Waiting => true,
+            OperationState.Failed => IsCutover || Finished.Any(finished => finished.Outcome.Error is not null),
+            OperationState.Aborted => IsCommitted,
+            _ => false,
+        };
 
     /// <summary>Returns the outcome of the latest step of this kind, or null.</summary>
     public StepOutcome? GetOutcome(StepAction action) =>
@@ -86,9 +115,13 @@ public sealed record ClusterOperation(
                 OperationState.RolledBack => $"the {Request} was rolled back: {Failure?.Error}",
                 OperationState.Waiting => $"the {Request} waits for haagentctl operation resume or abort",
                 OperationState.Running when Current is null => $"the {Request} is running",
-                OperationState.Running => $"the {Request} is running: {Current}",
+                OperationState.Running => $"the {Request} is running: {Activity}",
                 OperationState.Succeeded => $"the {Request} has finished",
+                OperationState.Aborted when Failure is not null => $"the {Request} was aborted: {Failure.Error}",
+                OperationState.Aborted when IsCommitted =>
+                    $"the {Request} was aborted after its cutover, so the cluster keeps the new data",
                 OperationState.Aborted => $"the {Request} was aborted",
+                _ when IsCommitted => $"the {Request} has replaced the data, but is incomplete: {Failure?.Error}",
                 _ when Current is null => $"the {Request} has failed: {Failure?.Error}",
                 _ => $"the {Request} has failed on {Current.Member}: {Failure?.Error}",
             }

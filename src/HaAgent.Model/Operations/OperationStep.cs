@@ -4,51 +4,9 @@ using HaAgent.Model.Formats;
 namespace HaAgent.Model.Operations;
 
 /// <summary>Work that one member's agent does. It is safe to repeat after an interruption.</summary>
-public sealed record OperationStep(StepAction Action, string Member)
-{
-    /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
-    [JsonIgnore]
-    public bool IsCheck =>
-        Action
-            is StepAction.CheckRestart
-                or StepAction.CheckRepository
-                or StepAction.CheckTarget
-                or StepAction.CheckUpgrade;
+public sealed record OperationStep(StepAction Action, string Member);
 
-    public override string ToString() =>
-        Action switch
-        {
-            StepAction.CheckRestart => $"check what {Member} needs a restart for",
-            StepAction.RestartReplica => $"take {Member} off the read port, restart it, and wait for it to catch up",
-            StepAction.RestartLeader => $"restart the leader {Member}",
-            StepAction.Switchover => $"switch over from {Member}, which restarts as a replica",
-            StepAction.LeaveService => $"take {Member} out of elections, synchronous replication and the read port",
-            StepAction.ReleaseSlot => $"release the removed member's replication slot on {Member}",
-            StepAction.CheckRepository => $"check the backup repository from {Member}",
-            StepAction.Backup => $"back up {Member}",
-            StepAction.ArchiveWal => $"archive the current WAL of {Member}",
-            StepAction.Verify => $"restore into a scratch directory on {Member}, recover, and run the check query",
-            StepAction.CheckTarget => $"check the backups, the archive and the disk space from {Member}",
-            StepAction.CheckUpgrade => $"check the programs, settings, extensions, locales and disk space of {Member}",
-            StepAction.Recover => $"restore and recover on {Member}, next to its data directory",
-            StepAction.Inspect => $"wait while the operator inspects the restored data on {Member}",
-            StepAction.PrepareUpgrade => $"prepare the new version on {Member}",
-            StepAction.StopCluster => "pause the poolers, and stop all servers",
-            StepAction.EndRecovery => $"end the recovery on {Member}",
-            StepAction.RunPgUpgrade => $"run pg_upgrade --link on {Member}",
-            StepAction.Commit => "switch the DCS keys to the new data",
-            StepAction.StartPrimary => $"start {Member} as the primary, on the new data",
-            StepAction.LinkReplica => $"upgrade {Member} without copying its user data",
-            StepAction.FinishUpgrade => $"upgrade the backup repository, and collect first statistics on {Member}",
-            StepAction.Rebuild => $"rebuild {Member} if it still has the old data, and wait until it streams",
-            StepAction.Analyze => $"remove the files of the old version, and collect all statistics on {Member}",
-            StepAction.Revert => $"remove the new data on {Member}, and keep the old data",
-            StepAction.RestoreKeys => "switch the DCS keys back to the old data",
-            StepAction.DiscardOld => $"delete the data from before the restore on {Member}",
-            _ => $"wait for {Member} to catch up",
-        };
-}
-
+/// <summary>The names of the steps in the DCS. Each has a class in <c>HaAgent.Operations.Steps</c>.</summary>
 [JsonConverter(typeof(SnakeCaseEnumConverter<StepAction>))]
 public enum StepAction
 {
@@ -56,6 +14,7 @@ public enum StepAction
     RestartReplica,
     RestartLeader,
     Switchover,
+    StepDown,
     LeaveService,
     CatchUp,
     ReleaseSlot,
@@ -65,6 +24,7 @@ public enum StepAction
     Verify,
     CheckTarget,
     CheckUpgrade,
+    TryArchiveWal,
     Recover,
     Inspect,
     PrepareUpgrade,
@@ -77,15 +37,20 @@ public enum StepAction
     FinishUpgrade,
     Rebuild,
     Analyze,
+    BackUpNewData,
+    CheckResult,
     Revert,
     RestoreKeys,
     DiscardOld,
 }
 
-public sealed record FinishedStep(OperationStep Step, StepOutcome Outcome);
+public sealed record FinishedStep(OperationStep Step, StepOutcome Outcome) : ExtensibleRecord;
+
+/// <summary>Refers to the <see cref="StepOutcome.Detail"/> that a member keeps on its disk.</summary>
+public sealed record StepOutput(string Member, long Id);
 
 /// <param name="Error">The cause and the remedy without secrets; null if the step has succeeded.</param>
-/// <param name="Detail">Text that is as confidential as the log, such as the output of a program.</param>
+/// <param name="Detail">Text that may contain secrets, such as a program's output. It never enters the DCS.</param>
 /// <param name="Pending">What the member needs a restart for after the step; null if that was not checked.</param>
 /// <param name="Lsn">The member's WAL position after the step; 0 if it is unknown.</param>
 public sealed record StepOutcome(
@@ -93,8 +58,10 @@ public sealed record StepOutcome(
     string? Detail = null,
     PendingChanges? Pending = null,
     ulong Lsn = 0
-)
+) : ExtensibleRecord
 {
+    public StepOutput? Output { get; init; }
+
     /// <summary>A result for the operator, without secrets.</summary>
     public string? Note { get; init; }
 
@@ -105,8 +72,24 @@ public sealed record StepOutcome(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CanBackUp { get; init; }
 
+    /// <summary>Whether a check has found a backup, or a tool whose backups it cannot list.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasBackup { get; init; }
+
+    /// <summary>Whether archiving has already failed before the operation changed anything.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsArchiveFailing { get; init; }
+
+    /// <summary>Whether the restored data has a defect, so that only the operator may decide to use it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool NeedsInspection { get; init; }
+
     /// <summary>The keys for the data that the step has stopped or created.</summary>
     public GenerationKeys? Keys { get; init; }
+
+    /// <summary>Joins the clauses for a note or a warning. Returns null if there are none.</summary>
+    public static string? Join(params IEnumerable<string?> clauses) =>
+        clauses.OfType<string>().ToList() is [_, ..] present ? string.Join("; ", present) : null;
 }
 
 /// <param name="LoweredLimits">The parameters that a replica can apply only after the primary has.</param>

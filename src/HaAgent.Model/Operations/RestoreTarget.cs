@@ -22,6 +22,14 @@ public sealed record RestoreTarget(
         new[] { Time is not null, Lsn is not null, Name is not null, End }.Count(isSet => isSet) == 1
         && Name is null or { Length: > 0 and < 64 };
 
+    /// <summary>Formats a time in UTC, and also with the offset in which the operator has given the target.</summary>
+    public string Format(DateTimeOffset time)
+    {
+        var utc = IsoTime.FormatWithSpace(time.ToUniversalTime());
+        var offset = Time?.Offset ?? TimeSpan.Zero;
+        return offset == TimeSpan.Zero ? utc : $"{utc} ({IsoTime.FormatWithSpace(time.ToOffset(offset))})";
+    }
+
     public override string ToString() =>
         this switch
         {

@@ -8,22 +8,40 @@ namespace HaAgent.Model.Server;
 /// <remarks>A failure is a <see cref="StepFailedException"/>. See docs/adr/0069-cutover.md.</remarks>
 public interface ICutoverData
 {
-    /// <summary>Executes a step that needs nothing from the HA loop, such as a check.</summary>
-    Task<StepOutcome> ExecuteAsync(StepAction action, ClusterState cluster, CancellationToken cancellationToken);
+    /// <summary>Whether the disk has this operation's complete new data, installed or not.</summary>
+    bool HasNewData { get; }
+
+    /// <summary>Checks that the operation can succeed on this member. Changes nothing.</summary>
+    Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken);
+
+    /// <summary>Does all the work on the new data that is possible while the cluster serves.</summary>
+    Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken);
 
     /// <summary>Completes the new data outside the data directory, as a primary that was shut down cleanly.</summary>
     /// <param name="unused">The first timeline that the old data has not used.</param>
-    Task<(string SystemIdentifier, WalPosition Checkpoint)> ConvertAsync(
-        Timeline unused,
-        CancellationToken cancellationToken
-    );
+    Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken);
 
     /// <summary>Replaces the contents of the data directory with the new data, and keeps the old data.</summary>
     Task InstallAsync();
 
+    /// <summary>Puts the old data back, and removes the new data. Fails if a server has run on the new data.</summary>
+    Task RevertAsync();
+}
+
+/// <summary>The work that only a major upgrade has.</summary>
+public interface IUpgradeData : ICutoverData
+{
     /// <summary>Installs the primary's upgraded catalogs over this replica's own user data.</summary>
     Task LinkAsync(Upstream primary, CancellationToken cancellationToken);
 
-    /// <summary>Puts the old data back, and removes the new data.</summary>
-    Task RevertAsync();
+    /// <summary>On the new primary, upgrades the backup repository and collects minimal statistics.</summary>
+    Task<StepOutcome> FinishAsync(CancellationToken cancellationToken);
+
+    /// <summary>On the new primary, collects all statistics, and reports the outdated extensions.</summary>
+    Task<StepOutcome> AnalyzeAsync(CancellationToken cancellationToken);
+
+    /// <summary>Deletes the files of the old version. Fails unless a server runs on the new data.</summary>
+    Task DeleteOldAsync();
 }
+
+public sealed record NewData(string SystemIdentifier, WalPosition Checkpoint);

@@ -52,6 +52,10 @@ public interface IServerData : IServerProbe
     /// </summary>
     Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
 
+    /// <summary>Selects the programs of the server's major version for a copy of it.</summary>
+    /// <returns>Why this member has no such programs; null if it has, or if the version is unknown.</returns>
+    Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken);
+
     /// <summary>
     /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
     /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the

@@ -1,4 +1,5 @@
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Server;
@@ -41,6 +42,9 @@ public sealed record NodeRecord
 
     /// <summary>The number of the last cluster generation that this node has joined; 0 if there was none.</summary>
     public long Generation { get; init; }
+
+    /// <summary>The newest value of <c>haagent/state</c> that this node has seen.</summary>
+    public LastingState LastingState { get; init; } = LastingState.None;
 
     /// <summary>The system identifier from before the last major upgrade; empty if there was none.</summary>
     public string PreviousSystemIdentifier { get; init; } = "";

@@ -31,7 +31,8 @@ internal sealed class BackupPlan(ClusterState cluster, ClusterOperation operatio
         return steps.Skip(Operation.Finished.Length);
     }
 
-    public override string? FindObstacle() => base.FindObstacle() ?? FindPatroni();
+    protected override string? FindOwnObstacle() =>
+        Cluster.Operations.IsCuttingOver ? "a restore or an upgrade is replacing the data; wait for it" : FindPatroni();
 
     protected override string? FindOwnRefusal(HaSettings settings) => settings.Standby is null ? null : StandbyRefusal;
 }

@@ -1,6 +1,8 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Operations.Plans;
 
@@ -13,9 +15,27 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
         {
             // Only the new primary knows whether it has accepted writes.
             { IsCommitted: true } when Cluster.IsUnlocked => TimeSpan.MaxValue,
+
+            // All servers are stopped, and the old data is intact.
             { IsCommitted: false } when Operation.HasFinished(StepAction.StopCluster) => TimeSpan.Zero,
             _ => base.ObstacleTimeout,
         };
+
+    public override ClusterHold? Hold
+    {
+        get
+        {
+            var hasStopped = Operation.HasFinished(StepAction.StopCluster);
+            var hasBegun = hasStopped || Operation.Current?.Action == StepAction.StopCluster;
+
+            // After the commit, the generation itself holds the members that still have the old data.
+            var isOver = Operation.IsCommitted && !Operation.IsRollingBack;
+
+            // The rollback of a commit must also hold the member that has joined the new generation.
+            var number = Operation.Generation + (Operation.HasFinished(StepAction.Commit) ? 1 : 0);
+            return hasBegun && !isOver ? new(number, NewPrimary, StopsServers: hasStopped) : null;
+        }
+    }
 
     /// <summary>The member that creates the new data.</summary>
     protected string NewPrimary => Operation.Request.Member ?? "";
@@ -39,23 +59,18 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
             !IsFinished(step)
         );
 
-    public override string? FindObstacle()
+    protected override string? FindOwnObstacle()
     {
-        if (GetSteps().FirstOrDefault() is not { } next)
+        // Once the servers have stopped, only completing or undoing the cutover makes the cluster available again.
+        if (Operation.Failure is not null || Operation.HasFinished(StepAction.StopCluster))
         {
             return null;
         }
 
-        if (Operation.Failure is null && !Operation.HasFinished(StepAction.StopCluster))
-        {
-            return FindPause()
-                ?? FindPatroni()
-                ?? DescribeDown(Operation.Members.Append(NewPrimary).FirstOrDefault(name => !IsUp(name)))
-                ?? FindObstacleToStop();
-        }
-
-        var needsLeader = Operation.Failure is null && Operation.HasFinished(StepAction.StartPrimary);
-        return DescribeDown(IsUp(next.Member) ? null : next.Member) ?? (needsLeader ? base.FindObstacle() : null);
+        return FindPause()
+            ?? FindPatroni()
+            ?? DescribeDown(IsUp(NewPrimary) ? null : NewPrimary)
+            ?? FindObstacleToStop();
     }
 
     /// <summary>Returns the steps up to the backup, including those that have finished.</summary>
@@ -70,20 +85,23 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
             _ when !Cluster.HasValidInitialize =>
                 "the cluster is not initialized; bootstrap it from the backup instead",
             { Tags.NoFailover: true } => $"{NewPrimary} may not become the leader; see haagentctl why",
-            _ => Cluster.IsUnlocked ? null : FindMissingMember(settings),
+            _ => null,
         };
 
-    protected bool IsUp(string member) => Cluster.FindMember(new(member)) is not null;
-
-    /// <summary>A member that has gone down during the operation delays nothing else.</summary>
     private IEnumerable<OperationStep> GetFinalSteps()
     {
-        var rebuilds = Operation
-            .Members.Where(name => name != NewPrimary && !IsUp(name))
-            .Select(name => new OperationStep(StepAction.Rebuild, name));
-        return Operation.Finished.Any(finished => finished.Outcome.CanBackUp)
-            ? rebuilds.Prepend(new(StepAction.Backup, FinalLeader))
-            : rebuilds;
+        if (Operation.Finished.Any(finished => finished.Outcome.CanBackUp))
+        {
+            yield return new(StepAction.BackUpNewData, FinalLeader);
+        }
+
+        // A member that has gone down during the operation comes last, so that it delays nothing else.
+        foreach (var name in Operation.Members.Where(name => name != NewPrimary && !IsUp(name)))
+        {
+            yield return new(StepAction.Rebuild, name);
+        }
+
+        yield return new(StepAction.CheckResult, FinalLeader);
     }
 
     private IEnumerable<OperationStep> GetRollbackSteps()
@@ -98,16 +116,13 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
         // The commit may have been interrupted after some of its writes.
         if (Operation.HasFinished(StepAction.RunPgUpgrade) || Operation.HasFinished(StepAction.EndRecovery))
         {
-            yield return new(StepAction.RestoreKeys, Operation.Members.FirstOrDefault(IsUp, NewPrimary));
+            // The step needs a member with the old data, and the replicas are rebuilt in the order of Followers.
+            var withData = Followers.Where(name => Cluster.FindMember(new(name))?.Role != PostgresRole.Uninitialized);
+            var other = withData.LastOrDefault() ?? Followers.LastOrDefault(NewPrimary);
+            yield return new(StepAction.RestoreKeys, IsUp(NewPrimary) ? NewPrimary : other);
         }
     }
 
     private bool IsFinished(OperationStep step) =>
-        step.Action
-            is StepAction.CheckUpgrade
-                or StepAction.PrepareUpgrade
-                or StepAction.LinkReplica
-                or StepAction.Rebuild
-            ? Operation.GetOutcome(step) is not null
-            : Operation.HasFinished(step.Action);
+        StepType.Of(step).IsPerMember ? Operation.GetOutcome(step) is not null : Operation.HasFinished(step.Action);
 }

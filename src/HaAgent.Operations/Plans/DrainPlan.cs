@@ -21,7 +21,7 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
     {
         if (Name == Leader)
         {
-            yield return new(StepAction.Switchover, Name);
+            yield return new(StepAction.StepDown, Name);
         }
 
         if (Name == Leader || Operation.Finished is not [.., { Step.Action: StepAction.LeaveService }])
@@ -30,10 +30,16 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
         }
     }
 
-    public override string? FindObstacle() =>
-        Cluster.FindMember(new(Name)) is null
-            ? $"no agent named \"{Name}\" is running; see haagentctl list"
-            : base.FindObstacle() ?? FindPause();
+    public override LastingState UpdateState(LastingState state) =>
+        Operation.Current?.Action == StepAction.LeaveService
+            ? state with
+            {
+                Drained = [.. state.Drained.Union([Name])],
+            }
+            : state;
+
+    protected override string? FindOwnObstacle() =>
+        IsUp(Name) ? FindPause() : $"no agent named \"{Name}\" is running; see haagentctl list";
 
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
@@ -73,10 +79,21 @@ internal sealed class UndrainPlan(ClusterState cluster, ClusterOperation operati
             ? [new(StepAction.CatchUp, Name.Value)]
             : [];
 
-    public override string? FindObstacle() => null;
+    public override LastingState UpdateState(LastingState state)
+    {
+        // After a loss of the DCS, only the member may remember its drain. A newer revision overrides that.
+        var revision = Math.Max(state.Revision, Operation.StartedAt.ToUnixTimeMilliseconds());
+        return NextStep is null
+            ? state with
+            {
+                Drained = [.. state.Drained.Except([Name.Value])],
+                Revision = revision,
+            }
+            : state;
+    }
 
     protected override string? FindOwnRefusal(HaSettings settings) =>
-        Cluster.Operations.IsDrained(Name) || Cluster.FindMember(Name) is not null
+        Cluster.Operations.State.IsDrained(Name) || Cluster.FindMember(Name) is not null
             ? null
             : $"the cluster has no member \"{Name}\"; see haagentctl list";
 }

@@ -16,13 +16,24 @@ internal sealed class ForgetPlan(ClusterState cluster, ClusterOperation operatio
 
     public override IEnumerable<OperationStep> GetSteps() => IsRetained ? [new(StepAction.ReleaseSlot, Leader)] : [];
 
-    public override string? FindObstacle() =>
+    public override LastingState UpdateState(LastingState state) =>
+        IsRetained
+            ? state
+            : state with
+            {
+                Drained = [.. state.Drained.Except([Name.Value])],
+                OldDataOn = [.. state.OldDataOn.Except([Name.Value])],
+            };
+
+    protected override string? FindOwnObstacle() =>
         Cluster.Members.FirstOrDefault(member => member.Name.ToSlotName() == Name.ToSlotName()) is { } listed
             ? $"{listed.Name} is still listed; stop its agent, and wait until haagentctl list omits it"
-            : base.FindObstacle() ?? FindPause();
+            : FindAbsentLeader() ?? FindPause();
 
     protected override string? FindOwnRefusal(HaSettings settings) =>
-        IsRetained || Cluster.Operations.IsDrained(Name)
+        IsRetained
+        || Cluster.Operations.State.IsDrained(Name)
+        || Cluster.Operations.State.OldDataOn.Contains(Name.Value)
             ? null
             : $"the cluster has no member \"{Name}\", or has already forgotten it";
 }

@@ -3,6 +3,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Operations.Plans;
 
@@ -33,8 +34,17 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
+    internal static DcsRecord GetKey(OperationSlot slot) =>
+        slot == OperationSlot.Runbook ? DcsRecord.Operation : DcsRecord.Backup;
+
     /// <summary>Checks do not count.</summary>
-    public int FinishedStepCount => operation.Finished.Count(finished => !finished.Step.IsCheck);
+    public int FinishedStepCount => operation.Finished.Count(finished => !StepType.Of(finished.Step).IsCheck);
+
+    /// <summary>Null if no step remains.</summary>
+    public OperationStep? NextStep => GetSteps().FirstOrDefault();
+
+    /// <summary>The hold that the running operation needs now, or null.</summary>
+    public virtual ClusterHold? Hold => null;
 
     /// <summary>A sentence on what cannot be undone.</summary>
     public abstract string PointOfNoReturn { get; }
@@ -46,8 +56,10 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
     public abstract IEnumerable<OperationStep> GetSteps();
 
     /// <summary>Returns why no step may begin at present, with the remedy; null if one may.</summary>
-    public virtual string? FindObstacle() =>
-        cluster.LeaderMember is { IsRunning: true } ? null : "no leader is running; see haagentctl why";
+    public string? FindObstacle() => FindOwnObstacle() ?? (NextStep is { } next ? FindAbsentMember(next) : null);
+
+    /// <summary>Returns the state with the effects that the running operation has had so far. Idempotent.</summary>
+    public virtual LastingState UpdateState(LastingState state) => state;
 
     /// <summary>Returns why the operation may not start or be resumed, with the remedy; null if it may.</summary>
     public string? FindRefusal(HaSettings settings)
@@ -55,20 +67,19 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         const int MaxDrainSeconds = 3600;
         return cluster switch
         {
-            { Operations.Last: { IsRunning: true } other } =>
-                $"the {other.Request} is running; wait for it, or run haagentctl operation abort",
-            { Operations.Last: { IsOpen: true } other } => other.Describe(),
             { Members: [] } => "no agent is running; start the agents",
-            _ when cluster.IsUnreadable(DcsRecord.Operation) =>
-                "the DCS key haagent/operation is unreadable; upgrade HaAgent, or delete the key",
+            _ when cluster.IsUnreadable(GetKey(operation.Slot)) || cluster.IsUnreadable(DcsRecord.LastingState) =>
+                "a DCS key of the operations is unreadable; see haagentctl list, and upgrade HaAgent or delete the key",
             _ when operation.Request.DrainSeconds is < 0 or > MaxDrainSeconds =>
                 $"the drain time is {operation.Request.DrainSeconds}; use 0 to {MaxDrainSeconds} seconds",
-            _ => FindObstacle() ?? FindPatroni() ?? FindOwnRefusal(settings),
+            _ => FindOtherOperation() ?? FindObstacle() ?? FindPatroni() ?? FindOwnRefusal(settings),
         };
     }
 
     /// <summary>Returns clauses on the risks that the operator accepts with the start.</summary>
     public virtual IEnumerable<string> FindWarnings(HaSettings settings) => [];
+
+    protected virtual string? FindOwnObstacle() => null;
 
     protected virtual string? FindOwnRefusal(HaSettings settings) => null;
 
@@ -80,7 +91,7 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
 
     protected string? FindMissingMember(HaSettings settings)
     {
-        var drained = cluster.Operations.Drained.Select(GetSlot);
+        var drained = cluster.Operations.State.Drained.Select(GetSlot);
         var missing = new ClusterSurvey("", cluster, settings, []).FindMissingMembers().ExceptBy(drained, GetSlot);
         return DescribeDown(missing.FirstOrDefault());
 
@@ -104,4 +115,39 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         GetSteps().FirstOrDefault(step => cluster.FindMember(new(step.Member)) is { RunsHaAgent: false }) is { } found
             ? $"{found.Member} runs Patroni; migrate it to HaAgent first"
             : null;
+
+    protected bool IsUp(string member) => cluster.FindMember(new(member)) is not null;
+
+    protected string? FindAbsentLeader() =>
+        cluster.LeaderMember is { IsRunning: true } ? null : "no leader is running; see haagentctl why";
+
+    protected string? FindStoppedServer() =>
+        DescribeDown(Array.Find(operation.Members, name => cluster.FindMember(new(name)) is not { IsRunning: true }));
+
+    private string? FindAbsentMember(OperationStep step)
+    {
+        var executor = IsUp(step.Member) ? null : DescribeDown(step.Member);
+        return StepType.Of(step).Needs switch
+        {
+            NeededMembers.All => FindAbsentLeader() ?? FindStoppedServer() ?? executor,
+            NeededMembers.Leader => FindAbsentLeader() ?? executor,
+            _ => executor,
+        };
+    }
+
+    private string? FindOtherOperation() =>
+        cluster.Operations.GetLast(operation.Slot) switch
+        {
+            { IsRunning: true, Slot: OperationSlot.Backup } other =>
+                $"the {other.Request} is running; wait for it, or run haagentctl operation abort --backup",
+            { IsRunning: true } other =>
+                $"the {other.Request} is running; wait for it, or run haagentctl operation abort",
+            { IsOpen: true } other => other.Describe(),
+
+            // Its record is the only account of what remains to be done. Only another restore makes that irrelevant.
+            { IsCutover: true, State: OperationState.Failed } other
+                when operation.Request.Kind != OperationKind.Restore =>
+                $"the {other.Request} is incomplete; run haagentctl operation resume or abort",
+            _ => null,
+        };
 }

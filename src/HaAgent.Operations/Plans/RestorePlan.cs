@@ -9,7 +9,7 @@ namespace HaAgent.Operations.Plans;
 internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operation) : CutoverPlan(cluster, operation)
 {
     public override string PointOfNoReturn =>
-        $"The switch of the DCS keys to the new data. {NewPrimary} keeps its old data until haagentctl restore --discard-old.";
+        $"The start of the new primary. {NewPrimary} keeps its old data until haagentctl restore --discard-old.";
 
     /// <summary>
     /// Prefers a replica, so that the primary is not slowed down, and then the most complete old data.
@@ -19,7 +19,7 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
             from member in cluster.Members
             let wasLeader = member.Name == cluster.Sync.Leader || member.Name == cluster.Timelines.Leader
             // A rebuild could remove the data that an earlier restore has kept.
-            let keepsData = cluster.Operations.OldDataOn?.Contains(member.Name.Value) == true
+            let keepsData = cluster.Operations.State.OldDataOn.Contains(member.Name.Value)
             orderby member.Tags.NoFailover, !keepsData, !member.IsStreaming, member.Name
                 != cluster.LeaderName, member.Role == PostgresRole.Uninitialized, !wasLeader
             select member.Name.Value
@@ -28,7 +28,7 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
     /// <summary>A time before an earlier restore refers to the data that the cluster had at that time.</summary>
     public static RestoreTarget? AddTimeline(RestoreTarget? target, ClusterState cluster) =>
         target is { Timeline: 0 }
-        && cluster.Operations.Generation?.Abandoned?.FirstOrDefault(old => target.Time < old.Until) is { } then
+        && cluster.Operations.State.Generation?.Abandoned?.FirstOrDefault(old => target.Time < old.Until) is { } then
             ? target with
             {
                 Timeline = then.Timeline,
@@ -38,6 +38,11 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
         yield return "all commits after the target are discarded";
+        if (FindMissingMember(settings) is { } missing)
+        {
+            yield return $"{missing}. It will need haagentctl reinit when it returns";
+        }
+
         if (Cluster.LeaderMember is { Slots: [_, ..] slots })
         {
             yield return $"the consumers of these slots must be initialized again: {string.Join(", ", slots)}";
@@ -54,11 +59,11 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
         yield return new(StepAction.CheckTarget, NewPrimary);
         if (Cluster.LeaderMember is { IsRunning: true } && !Operation.HasFinished(StepAction.Recover))
         {
-            yield return new(StepAction.ArchiveWal, Leader);
+            yield return new(StepAction.TryArchiveWal, Leader);
         }
 
         yield return new(StepAction.Recover, NewPrimary);
-        if (!Operation.Request.SkipInspection)
+        if (!Operation.Request.SkipInspection || Operation.GetOutcome(StepAction.Recover) is { NeedsInspection: true })
         {
             yield return new(StepAction.Inspect, NewPrimary);
         }
@@ -88,21 +93,20 @@ internal sealed class DiscardOldPlan(ClusterState cluster, ClusterOperation oper
 {
     public override string PointOfNoReturn => "The first step.";
 
-    private ILookup<bool, string> KeepersByPresence =>
-        (Cluster.Operations.OldDataOn ?? []).ToLookup(Operation.Members.Contains);
-
+    // Every member looks at its own disk, because the list in the DCS may have been lost.
     public override IEnumerable<OperationStep> GetSteps() =>
-        KeepersByPresence[true]
-            .Skip(Operation.Finished.Length)
+        Operation
+            .Members.Skip(Operation.Finished.Length)
             .Select(name => new OperationStep(StepAction.DiscardOld, name));
 
-    public override string? FindObstacle() =>
-        base.FindObstacle()
-        ?? DescribeDown(KeepersByPresence[true].FirstOrDefault(name => Cluster.FindMember(new(name)) is null));
+    public override LastingState UpdateState(LastingState state) =>
+        state with
+        {
+            OldDataOn = [.. state.OldDataOn.Except(Operation.Finished.Select(done => done.Step.Member))],
+        };
 
     public override IEnumerable<string> FindWarnings(HaSettings settings) =>
-        KeepersByPresence[false].Select(name => $"{name} is not running, so its old data must be deleted by hand");
-
-    protected override string? FindOwnRefusal(HaSettings settings) =>
-        Cluster.Operations.OldDataOn is null ? "no member keeps data from before a restore" : null;
+        Cluster
+            .Operations.State.OldDataOn.Except(Operation.Members)
+            .Select(name => $"{name} is not running, so it keeps its old data");
 }

@@ -9,16 +9,22 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
 {
     public override string PointOfNoReturn => "None. To go back, restore the settings and roll them out.";
 
-    public override IEnumerable<OperationStep> GetSteps() =>
-        Array.FindAll(Operation.Members, name => Operation.GetOutcome(name) is null) is [_, ..] uncheckedMembers
-            ? uncheckedMembers.Select(name => new OperationStep(StepAction.CheckRestart, name))
-            : GetRestarts();
-
-    public override string? FindObstacle()
+    public override IEnumerable<OperationStep> GetSteps()
     {
-        var down = Array.Find(Operation.Members, name => Cluster.FindMember(new(name)) is not { IsRunning: true });
-        return base.FindObstacle() ?? FindPause() ?? DescribeDown(down);
+        if (Array.FindAll(Operation.Members, name => Operation.GetOutcome(name) is null) is [_, ..] uncheckedMembers)
+        {
+            return uncheckedMembers.Select(name => new OperationStep(StepAction.CheckRestart, name));
+        }
+
+        var restarts = GetRestarts().ToList();
+        var changesServers = restarts.Count > 0 || FinishedStepCount > 0;
+        return changesServers && !Operation.HasFinished(StepAction.CheckResult)
+            ? [.. restarts, new(StepAction.CheckResult, Leader)]
+            : restarts;
     }
+
+    // Without a leader, the plan cannot know which steps remain.
+    protected override string? FindOwnObstacle() => FindAbsentLeader() ?? FindPause();
 
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {

@@ -65,12 +65,10 @@ internal sealed class UpgradePlan(ClusterState cluster, ClusterOperation operati
     private bool HasLeaderChanged => !Operation.IsCommitted && Leader != NewPrimary;
 
     protected override string? FindObstacleToStop() =>
-        HasLeaderChanged
-            ? $"{NewPrimary} is not the leader; see haagentctl why"
-            : DescribeDown(Cluster.Members.FirstOrDefault(member => !member.IsRunning)?.Name.Value);
+        HasLeaderChanged ? $"{NewPrimary} is not the leader; see haagentctl why" : FindStoppedServer();
 
     protected override string? FindOwnRefusal(HaSettings settings) =>
         Cluster.Members.FirstOrDefault(member => member.PendingRestart) is { } pending
             ? $"{pending.Name} has a pending restart; run haagentctl rollout"
-            : base.FindOwnRefusal(settings);
+            : base.FindOwnRefusal(settings) ?? FindMissingMember(settings);
 }

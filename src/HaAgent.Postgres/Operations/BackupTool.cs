@@ -13,7 +13,7 @@ namespace HaAgent.Postgres.Operations;
 
 /// <summary>Runs pgBackRest, or the commands that replace it.</summary>
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
-public sealed partial class BackupTool
+public sealed partial class BackupTool : IBackups
 {
     /// <summary>Marks the processes that the next agent must kill before it repeats the step.</summary>
     internal const string MarkerVariable = "HAAGENT_BACKS_UP";
@@ -21,6 +21,8 @@ public sealed partial class BackupTool
     /// <summary>In effect, no limit. The operator can abort the operation.</summary>
     internal static readonly TimeSpan LongTimeout = TimeSpan.FromDays(20);
 
+    private const string ShowWarnings = "--log-level-console=warn";
+    private const int MaxWarnings = 20;
     private const int WrongHostExitCode = 72;
     private const int UnreadableRepositoryStatus = 99;
     private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
@@ -33,6 +35,12 @@ public sealed partial class BackupTool
     public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
 
     public bool CanCreate => (CreateCommand ?? FindPgBackRest()) is not null;
+
+    /// <summary>After a timeline switch, pgBackRest compares checksums instead of modification times.</summary>
+    public bool DetectsRestores => CreateCommand is null;
+
+    /// <summary>The warnings of the commands that have succeeded.</summary>
+    internal List<string> Warnings { get; } = [];
 
     internal bool UsesPgBackRest => FindPgBackRest() is not null;
 
@@ -98,22 +106,48 @@ public sealed partial class BackupTool
     public Task CheckAsync(CancellationToken cancellationToken) =>
         CanList || CreateCommand is null ? ListAsync(cancellationToken) : Task.CompletedTask;
 
-    /// <param name="mayExpire">False after a cutover, when the operator may still need the older backups.</param>
+    public Task CheckRestoreTestAsync(CancellationToken cancellationToken) => RestoreTest.CheckAsync(cancellationToken);
+
+    public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
+        RestoreTest.RunAsync(restorePoint, cancellationToken);
+
+    public Task<bool> IsArchiveFailingAsync(CancellationToken cancellationToken) =>
+        new ArchiveCheck(_context, this).IsFailingAsync(cancellationToken);
+
+    public Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken) =>
+        new ArchiveCheck(_context, this).ArchiveAsync(restorePoint, cancellationToken);
+
+    public async Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
+    {
+        return CanList ? Array.Exists(await ListAsync(cancellationToken), IsOfGeneration) : null;
+
+        // Only pgBackRest's list is limited to this database system, and is sure to have the timeline.
+        bool IsOfGeneration(BackupInfo backup) =>
+            BackupSchema.List.Read(_settings) is null
+                ? backup.Timeline >= generation.Timeline
+                : backup.FinishedAt >= generation.CreatedAt;
+    }
+
     public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
     {
         var name = type.ToString().ToLowerInvariant();
         string[] options = mayExpire ? [] : ["--no-expire-auto"];
         var custom = CreateCommand;
-        if (custom is null && await ListAsync(cancellationToken) is [])
+        var before = CanList ? await ListAsync(cancellationToken) : null;
+        if (custom is null && before is [])
         {
             await RunAsync([.. PgBackRest, "stanza-create"], LongTimeout, cancellationToken);
         }
 
         await RunAsync(
-            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", .. options, "backup"],
+            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", .. options, ShowWarnings, "backup"],
             LongTimeout,
             cancellationToken
         );
+        if (before is not null && !(await ListAsync(cancellationToken)).Except(before).Any())
+        {
+            throw new StepFailedException("the backup command has succeeded, but the repository lists no new backup");
+        }
     }
 
     /// <summary>Restores a backup. Links and tablespaces are redirected away from the server's own.</summary>
@@ -139,6 +173,7 @@ public sealed partial class BackupTool
                     "--no-link-all",
                     "--target-timeline=current", // The agent chooses the timeline, so pgBackRest need not check it.
                     $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
+                    ShowWarnings,
                     "restore",
                 ],
             LongTimeout,
@@ -210,7 +245,7 @@ public sealed partial class BackupTool
         );
 
     internal Task UpgradeStanzaAsync(CancellationToken cancellationToken) =>
-        RunAsync([.. PgBackRest, "stanza-upgrade"], LongTimeout, cancellationToken);
+        RunAsync([.. PgBackRest, ShowWarnings, "stanza-upgrade"], LongTimeout, cancellationToken);
 
     /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
     /// <remarks>PostgreSQL would take any exit code up to 125 for the end of the archive.</remarks>
@@ -290,6 +325,13 @@ public sealed partial class BackupTool
             MaxOutputLength = 64 << 20,
         };
         var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
+        if (result.Succeeded)
+        {
+            var warnings = WarningMessage().Matches($"{result.Output}\n{result.Error}").Take(MaxWarnings);
+            Warnings.AddRange(warnings.Select(warning => $"{command.Name}: {warning.Value}"));
+            return result.Output;
+        }
+
         var cause = result.ExitCode switch
         {
             WrongHostExitCode => "backups must start on the repository host; set haagent.backup.create_command",
@@ -297,13 +339,15 @@ public sealed partial class BackupTool
             null => "it cannot be executed",
             var code => $"exit code {code}",
         };
-        return result.Succeeded
-            ? result.Output
-            : throw new StepFailedException(
-                $"{command.Name} has failed ({cause})",
-                CredentialMask.MaskCredentials(result.ErrorSummary)
-            );
+        throw new StepFailedException(
+            $"{command.Name} has failed ({cause})",
+            CredentialMask.MaskCredentials(result.ErrorSummary)
+        );
     }
+
+    /// <summary>Matches a warning with its indented continuation lines.</summary>
+    [GeneratedRegex(@"\bWARN(ING)?:.*(\n +\S.*)*", RegexOptions.ExplicitCapture)]
+    private static partial Regex WarningMessage();
 
     /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>
     [GeneratedRegex(

@@ -1,8 +1,10 @@
+using System.Security.Cryptography;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
 
@@ -11,7 +13,9 @@ namespace HaAgent.Postgres.Operations;
 /// <summary>Exchanges the data of the stopped server for new data, by renaming. Each method can be repeated.</summary>
 /// <remarks>
 /// The data directory, the WAL directory and the operator's files in them, such as the configuration, stay in place.
-/// <c>global</c> leaves first and arrives last, so no server can start from an incomplete directory.
+/// <c>global</c> leaves first and arrives last, so no server can start from an incomplete directory. Each method checks
+/// its preconditions on the disk, and throws <see cref="StepFailedException"/> if they do not hold, so no sequence of
+/// calls deletes the last copy of the data.
 /// </remarks>
 internal sealed class DataExchange(ServerContext context, long generation)
 {
@@ -54,6 +58,8 @@ internal sealed class DataExchange(ServerContext context, long generation)
         "postmaster.opts",
     ];
 
+    public DurableFiles Files { get; init; } = new();
+
     public string Root => GetWorkDirectory(context.DataDirectory);
 
     public string New => Path.Join(Root, "new");
@@ -65,17 +71,24 @@ internal sealed class DataExchange(ServerContext context, long generation)
     /// </summary>
     public string ArchiveName => $"pgsql_tmp.haagent-{generation}.tar";
 
-    /// <summary>Whether only the operator may delete the old data.</summary>
-    public bool KeepsOld => File.Exists(KeepMarker);
+    /// <summary>Whether the old data of a restore is here. Only the operator may delete it.</summary>
+    public bool KeepsOld => File.Exists(KeepMarker) && HasOld;
 
-    /// <summary>
-    /// Whether the new data has been in the data directory, and may have changed the files it shares.
-    /// </summary>
-    private bool WasInstalled => File.Exists(MovedMarker) && !HasData(New);
+    /// <summary>Whether the complete new data is in <see cref="New"/>, or has moved to the data directory.</summary>
+    public bool HasNewData => IsInstalled ? HasData(Live) : IsUnusedNewData(New);
+
+    /// <summary>Whether the new data has been in the data directory, and may have changed the files it shares.</summary>
+    private bool IsInstalled => File.Exists(MovedMarker) && File.Exists(ReadyMarker) && !HasData(New);
+
+    /// <summary>Whether any of the old data is outside the data directory. It may have been damaged before.</summary>
+    private bool HasOld => File.Exists(MovedMarker) || HasData(Old) || ListServerEntries(Old).Any();
 
     private string Live => context.DataDirectory;
 
     private string KeepMarker => Path.Join(Root, "keep");
+
+    /// <summary>Holds the hash of the complete new data's control file, which each start of a server changes.</summary>
+    private string ReadyMarker => Path.Join(Root, "ready");
 
     /// <summary>Exists while all old data is outside the data directory.</summary>
     private string MovedMarker => Path.Join(Root, "moved");
@@ -101,112 +114,130 @@ internal sealed class DataExchange(ServerContext context, long generation)
     public string CreateDirectoryFor(string location, string name)
     {
         var work = GetWorkDirectory(location);
-        UnixFileSystem.CreatePrivateDirectories(Root);
-        AtomicFile.Write(DirectoryList, string.Join('\n', ReadDirectoryList().Union([work])));
-        return CreateDurably(Path.Join(work, name));
+        PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(work)!));
+        Files.Write(DirectoryList, string.Join('\n', ReadDirectoryList().Union([work])));
+        return Files.CreateDirectory(Path.Join(work, name));
+    }
+
+    /// <summary>Removes what an earlier attempt has left, and creates an empty <see cref="New"/>.</summary>
+    public async Task BeginAsync()
+    {
+        await DeleteNewAsync();
+        PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(Root)!));
+        Files.CreateDirectory(New);
+    }
+
+    /// <summary>Records that <see cref="New"/> is complete. Nothing else is ever installed.</summary>
+    /// <param name="keepsOld">Whether the old data is kept, and must make room in the tablespaces.</param>
+    public void MarkReady(bool keepsOld)
+    {
+        var hash = HashControlFile(New) ?? throw new StepFailedException($"{New} has no control file");
+        if (keepsOld)
+        {
+            Files.Write(KeepMarker, "");
+        }
+
+        Files.Write(ReadyMarker, hash);
     }
 
     /// <summary>Moves the old data to <see cref="Old"/>, where a server can run from it.</summary>
-    /// <param name="keep">Whether the old data is kept, and must make room in the tablespaces.</param>
-    public void MoveOut(bool keep)
+    public void MoveOut()
     {
+        Require(HasData(New), $"the new data in {New} is missing");
+        Require(!HasOld || !HasData(Live), $"{Live} has received other data in the meantime");
         if (File.Exists(MovedMarker))
         {
             return;
         }
 
-        CreateDurably(Path.Join(Old, TemporaryStatistics));
-        if (keep)
-        {
-            AtomicFile.Write(KeepMarker, "");
-        }
-
-        var wal = CreateDurably(Path.Join(Live, Wal));
+        Files.CreateDirectory(Path.Join(Old, TemporaryStatistics));
+        var wal = Files.CreateDirectory(Path.Join(Live, Wal));
         if (!Path.Exists(Path.Join(Old, Wal)) && (new DirectoryInfo(wal).LinkTarget is not null || IsMountPoint(wal)))
         {
             SetLink(Path.Join(Old, Wal), CreateDirectoryFor(UnixFileSystem.GetRealPath(wal) ?? wal, "old"));
         }
 
         MoveFromDataDirectory(Old);
-        Move(ListEntries(wal), CreateDurably(Path.Join(Old, Wal)));
-        foreach (var tablespace in FindTablespaces(Old).Where(linked => keep && FindLocation(linked.Link) is null))
+        Files.Move(ListEntries(wal), Path.Join(Old, Wal));
+        var tablespaces = File.Exists(KeepMarker) ? FindTablespaces(Old) : [];
+        foreach (var tablespace in tablespaces.Where(linked => FindLocation(linked.Link) is null))
         {
             var target = CreateDirectoryFor(tablespace.Target, "old");
-            Move(tablespace.GetOwnEntries().Select(entry => entry.FullName), target);
+            Files.Move(ListOwnEntries(tablespace), target);
             SetLink(tablespace.Link, target);
         }
 
-        AtomicFile.Write(MovedMarker, "");
+        Files.Write(MovedMarker, "");
     }
 
-    /// <summary>Moves the data in <see cref="New"/> into the data directory, after <see cref="MoveOut"/>.</summary>
-    public void MoveIn()
+    /// <summary>Moves the old data out of the data directory, and the new data into it.</summary>
+    public void Install()
     {
-        foreach (var link in ListEntries(Path.Join(New, "pg_tblspc")))
+        Require(HasNewData, $"the new data in {New} is missing or incomplete");
+        if (!IsInstalled)
         {
-            if (FindLocation(link) is { } location)
-            {
-                // The tablespace may have outlived a lost data directory.
-                var orphans = ListEntries(link).Select(path => Path.Join(location, Path.GetFileName(path)));
-                Move(orphans, CreateDirectoryFor(location, "old"));
-                Move(ListEntries(link), CreateDurably(location));
-                SetLink(link, location);
-            }
+            MoveOut();
+            context.CreationMarker.Remove();
+            context.RewindMarker.Remove();
+            RestoreLostConfiguration();
+            ListEntries(Path.Join(New, "pg_tblspc")).ForEach(MoveTablespaceIn);
+            Files.CopyTree(Path.Join(New, Wal), Path.Join(Live, Wal));
+            MoveToDataDirectory(New);
         }
 
-        CopyTree(Path.Join(New, Wal), Path.Join(Live, Wal));
-        MoveToDataDirectory(New);
-        UnixFileSystem.DeleteDirectoryIfExists(Path.Join(New, Wal));
+        Files.Delete(Path.Join(New, Wal));
     }
 
-    /// <summary>Undoes <see cref="MoveIn"/> and <see cref="MoveOut"/>. The new data must never have run.</summary>
+    /// <summary>Puts the old data back and deletes the new data, on which no server may have run.</summary>
     public async Task RevertAsync()
     {
+        if (IsInstalled)
+        {
+            Require(IsUnusedNewData(Live), "a server may have run on the new data, so there is no way back");
+            Require(HasData(Old), "there is no old data to return to");
+        }
+        else
+        {
+            Require(!HasOld || !HasData(Live), $"{Live} has received other data in the meantime");
+        }
+
         await RemoveServersAsync();
-        if (HasData(Old) && !KeepsOld)
+        if (File.Exists(MovedMarker))
         {
-            if (WasInstalled && (!HasData(Live) || PgControlFile.Read(Live).State != ControlState.ShutDown))
-            {
-                throw new StepFailedException("the new version may have run, so the old data is unusable");
-            }
-
-            if (File.Exists(MovedMarker))
-            {
-                MoveFromDataDirectory(CreateDurably(New));
-                DataDirectoryManager.Delete(ListEntries(Path.Join(Live, Wal)).Select(ToInfo));
-                File.Delete(MovedMarker);
-                UnixFileSystem.FsyncDirectory(Root);
-            }
-
-            // pg_upgrade renames the control file before it links the first relation.
-            var control = Path.Join(Old, PgControlFile.RelativePath);
-            if (File.Exists(control + ".old"))
-            {
-                File.Move(control + ".old", control);
-                UnixFileSystem.FsyncDirectory(Path.Join(Old, Global));
-            }
-
-            Move(ListEntries(Path.Join(Old, Wal)), Path.Join(Live, Wal));
-            MoveToDataDirectory(Old);
+            RemoveNewFromDataDirectory();
         }
 
-        if (!KeepsOld)
+        if (Directory.Exists(Old) && !HasData(Live))
         {
-            await DeleteAsync();
+            MoveOldBack();
         }
+
+        await DeleteNewAsync();
     }
 
-    /// <summary>Removes what an operation has left, and puts the old data back if the server has none.</summary>
-    public Task CleanUpAsync()
+    /// <summary>Completes or undoes an exchange whose operation has ended, and removes what it has left.</summary>
+    /// <param name="isReplacementRunning">Whether a server on the data directory answers queries.</param>
+    /// <returns>False if the old data must wait for such a server.</returns>
+    public async Task<bool> CleanUpAsync(LastingState state, bool isReplacementRunning)
     {
-        if (!KeepsOld && (HasData(Live) || WasInstalled))
-        {
-            return DeleteAsync();
-        }
-
         // The HA loop fills a data directory that the operator has emptied.
         var wasEmptied = context.CreationMarker.Exists || !Directory.Exists(Path.Join(Live, Wal));
-        return wasEmptied && HasData(Old) ? Task.CompletedTask : RevertAsync();
+        var isSuperseded = HasOld && (HasData(Live) || wasEmptied);
+        var isInterrupted = !IsInstalled && !isSuperseded;
+        if (isInterrupted && HasNewData && state.Generation?.Number == generation && !isReplacementRunning)
+        {
+            Install();
+        }
+        else if (isInterrupted || (state.IsRevoked(generation) && IsUnusedNewData(Live) && HasData(Old)))
+        {
+            await RevertAsync();
+        }
+        else if (!KeepsOld && isReplacementRunning)
+        {
+            await DeleteOldAsync(isReplacementRunning);
+        }
+
+        return KeepsOld || !HasOld;
     }
 
     /// <exception cref="StepFailedException">A directory cannot be renamed.</exception>
@@ -223,43 +254,140 @@ internal sealed class DataExchange(ServerContext context, long generation)
         }
     }
 
-    /// <summary>Deletes all data that is not in use.</summary>
-    public async Task DeleteAsync()
+    /// <summary>Deletes new data that has not begun to replace the old data.</summary>
+    public Task DeleteNewAsync()
+    {
+        Require(!HasOld, $"{Old} holds earlier data of this member");
+        return DeleteAllAsync();
+    }
+
+    /// <summary>Deletes the old data, whose replacement must work.</summary>
+    /// <param name="isReplacementRunning">Whether a server on the data directory answers queries.</param>
+    public Task DeleteOldAsync(bool isReplacementRunning)
+    {
+        Require(
+            !HasOld || (isReplacementRunning && HasData(Live)),
+            $"{Old} is kept, because no server runs on the data that replaces it"
+        );
+        return DeleteAllAsync();
+    }
+
+    public static bool HasData(string directory) => Directory.Exists(Path.Join(directory, Global));
+
+    private static void Require(bool condition, string failure)
+    {
+        if (!condition)
+        {
+            throw new StepFailedException(failure);
+        }
+    }
+
+    private static string? HashControlFile(string directory) =>
+        Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
+            ? Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(path)))
+            : null;
+
+    private bool IsUnusedNewData(string directory) =>
+        File.Exists(ReadyMarker) && File.ReadAllText(ReadyMarker) == HashControlFile(directory);
+
+    private async Task DeleteAllAsync()
     {
         await RemoveServersAsync();
+
+        // What an interrupted deletion leaves must not look like data to install or to return to.
+        Files.Delete(ReadyMarker, Path.Join(Old, Global), Path.Join(New, Global));
 
         // Two major versions share a tablespace, each with a subdirectory of its own.
         var livePrefix = LinkedDirectory.GetTablespacePrefix(Live);
         var unused = FindTablespaces(Old)
             .Concat(FindTablespaces(New))
             .Where(linked => livePrefix is not null && linked.Prefix != livePrefix);
-        DataDirectoryManager.Delete(unused.SelectMany(linked => linked.GetOwnEntries()).ToList());
-        DataDirectoryManager.Delete(
-            ListEntries(Live).Where(path => Path.GetFileName(path) == ArchiveName).Select(ToInfo)
-        );
+        Files.Delete(unused.SelectMany(ListOwnEntries).Append(Path.Join(Live, ArchiveName)));
         RestoredServer.PermitLinks(New);
-        UnixFileSystem.DeleteDirectoryIfExists(Path.Join(Old, Global));
-        foreach (var work in ReadDirectoryList().Append(Root).Where(Directory.Exists))
+        foreach (var work in ReadDirectoryList().Append(Root))
         {
-            Directory.Delete(work, recursive: true);
+            Files.Delete(work);
             if (Path.GetDirectoryName(work) is { } parent && ListEntries(parent) is [])
             {
-                Directory.Delete(parent);
+                Files.Delete(parent);
             }
         }
     }
 
-    public static bool HasData(string directory) => Directory.Exists(Path.Join(directory, Global));
-
-    /// <summary>Renames the paths that exist, durably.</summary>
-    public static void Move(IEnumerable<string> paths, string directory)
+    /// <summary>Moves a restored tablespace from its work directory to its location.</summary>
+    private void MoveTablespaceIn(string link)
     {
-        var existing = paths.Where(Path.Exists).ToList();
-        existing.ForEach(path => Directory.Move(path, Path.Join(directory, Path.GetFileName(path))));
-        foreach (var changed in existing.Select(path => Path.GetDirectoryName(path)!).Append(directory).Distinct())
+        if (FindLocation(link) is not { } location)
         {
-            UnixFileSystem.FsyncDirectory(changed);
+            return;
         }
+
+        // The tablespace may have outlived a lost data directory.
+        var orphans = ListEntries(link).Select(path => Path.Join(location, Path.GetFileName(path)));
+        Files.Move(orphans, CreateDirectoryFor(location, "old"));
+        Files.Move(ListEntries(link), Files.CreateDirectory(location));
+        SetLink(link, location);
+    }
+
+    private void RemoveNewFromDataDirectory()
+    {
+        MoveFromDataDirectory(New);
+        Files.Delete(ReadyMarker);
+
+        // An empty link belongs to a tablespace whose files have already moved to its location.
+        ListEntries(Path.Join(New, "pg_tblspc")).FindAll(link => ListEntries(link) is []).ForEach(MoveTablespaceIn);
+        var placed = FindTablespaces(New).Where(linked => FindLocation(linked.Link) is null);
+        Files.Delete(placed.SelectMany(ListOwnEntries));
+        Files.Delete(ListEntries(Path.Join(Live, Wal)));
+
+        // The links of the new data will lead to the old tablespaces again.
+        Files.Delete(New, MovedMarker);
+    }
+
+    private void MoveOldBack()
+    {
+        // pg_upgrade renames the control file before it links the first relation.
+        var control = Path.Join(Old, PgControlFile.RelativePath);
+        if (File.Exists(control + ".old"))
+        {
+            Files.Rename(control + ".old", control);
+        }
+
+        foreach (var work in ReadDirectoryList())
+        {
+            Files.Move(ListEntries(Path.Join(work, "old")), FindLocationOfWork(work)!);
+        }
+
+        foreach (var link in ListEntries(Path.Join(Old, "pg_tblspc")))
+        {
+            if (FindLocation(link) is { } location)
+            {
+                SetLink(link, location);
+            }
+        }
+
+        Files.Move(ListEntries(Path.Join(Old, Wal)), Path.Join(Live, Wal));
+        MoveToDataDirectory(Old);
+    }
+
+    /// <summary>Takes the operator's files from the backup, for a member that has lost its data directory.</summary>
+    private void RestoreLostConfiguration()
+    {
+        var autoConf = PostgresConfFile.GetAutoConfPath(Live);
+        if (File.Exists(autoConf) || !File.Exists(KeepMarker))
+        {
+            return;
+        }
+
+        var operatorFiles = ListEntries(New).Except(ListServerEntries(New).Append(Path.Join(New, Global)));
+        Files.Move(operatorFiles.Where(path => !Path.Exists(Path.Join(Live, Path.GetFileName(path)))), Live);
+        new DataDirectoryManager(context).RestrictPermissions();
+        if (Path.Join(Live, RestoredServer.SavedAutoConf) is var saved && File.Exists(saved))
+        {
+            Files.Rename(saved, autoConf);
+        }
+
+        CopiedDataDirectory.PrepareForStart(context);
     }
 
     /// <summary>Returns a directory on the same mount, which is outside the location if that is possible.</summary>
@@ -270,7 +398,9 @@ internal sealed class DataExchange(ServerContext context, long generation)
             UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(location)!)
         );
         var canBeOutside = UnixFileSystem.IsDirectoryWritable(parent) && !IsMountPoint(location);
-        return canBeOutside && !Directory.Exists(inner) ? location + SiblingSuffix : inner;
+        var sibling = location + SiblingSuffix;
+        var isTaken = Path.Exists(sibling) && !PrivateDirectory.IsOwn(sibling);
+        return canBeOutside && !isTaken && !Directory.Exists(inner) ? sibling : inner;
     }
 
     private static bool IsMountPoint(string path) =>
@@ -293,52 +423,25 @@ internal sealed class DataExchange(ServerContext context, long generation)
             ]
             : [];
 
-    private static FileSystemInfo ToInfo(string path) =>
-        Directory.Exists(path) ? new DirectoryInfo(path) : new FileInfo(path);
-
-    private static string CreateDurably(string path)
-    {
-        if (!Directory.Exists(path))
-        {
-            var parent = CreateDurably(Path.GetDirectoryName(path)!);
-            UnixFileSystem.CreatePrivateDirectories(path);
-            UnixFileSystem.FsyncDirectory(parent);
-        }
-
-        return path;
-    }
-
-    private static void CopyTree(string source, string target)
-    {
-        foreach (var path in ListEntries(source))
-        {
-            var copy = Path.Join(target, Path.GetFileName(path));
-            if (Directory.Exists(path))
-            {
-                CopyTree(path, Directory.CreateDirectory(copy, File.GetUnixFileMode(path)).FullName);
-            }
-            else if (!File.Exists(copy))
-            {
-                UnixFileSystem.LinkOrCopy(path, copy);
-            }
-        }
-
-        UnixFileSystem.FsyncDirectory(target);
-    }
+    private static IEnumerable<string> ListOwnEntries(LinkedDirectory tablespace) =>
+        tablespace.GetOwnEntries().Select(entry => entry.FullName);
 
     private void SetLink(string link, string target)
     {
         var temporary = Path.Join(Root, "link");
         File.Delete(temporary);
         File.CreateSymbolicLink(temporary, target);
-        UnixFileSystem.Rename(temporary, link);
+        Files.Rename(temporary, link);
     }
 
     private string GetWorkDirectory(string location) => Path.Join(GetWorkParent(location), $"{generation}");
 
     /// <summary>Returns the location for whose work directory the link was made; null for any other link.</summary>
     private static string? FindLocation(string link) =>
-        Path.GetDirectoryName(Path.GetDirectoryName(new FileInfo(link).LinkTarget)) switch
+        FindLocationOfWork(Path.GetDirectoryName(new FileInfo(link).LinkTarget));
+
+    private static string? FindLocationOfWork(string? work) =>
+        Path.GetDirectoryName(work) switch
         {
             { } parent when Path.GetFileName(parent) == InnerName => Path.GetDirectoryName(parent),
             { } parent when parent.EndsWith(SiblingSuffix, StringComparison.Ordinal) => parent[..^SiblingSuffix.Length],
@@ -356,19 +459,24 @@ internal sealed class DataExchange(ServerContext context, long generation)
                 throw new StepFailedException($"a server is running in {Live}");
             }
 
-            Move([Path.Join(Live, Global)], target);
+            Files.Move([Path.Join(Live, Global)], target);
         }
 
-        Move(ListServerEntries(Live), target);
+        Files.Move(ListServerEntries(Live), target);
     }
 
     private void MoveToDataDirectory(string source)
     {
-        Move(ListServerEntries(source), Live);
+        Files.Move(ListServerEntries(source), Live);
         context.Configuration.RefreshBinDirectory();
-        Move([Path.Join(source, Global)], Live);
+        Files.Move([Path.Join(source, Global)], Live);
     }
 
-    private Task RemoveServersAsync() =>
-        Task.WhenAll(new PrivateServer(context, Old).RemoveAsync(), new PrivateServer(context, New).RemoveAsync());
+    private Task RemoveServersAsync()
+    {
+        // The agent never starts a server on the old data of a restore, so such a server is the operator's.
+        var old = new PrivateServer(context, Old);
+        Require(!File.Exists(KeepMarker) || old.PidFile is null, $"a server is running in {Old}; stop it first");
+        return Task.WhenAll(old.RemoveAsync(), new PrivateServer(context, New).RemoveAsync());
+    }
 }

@@ -20,14 +20,27 @@ internal sealed class MajorUpgrade(
     BackupTool tool,
     NewPrograms programs,
     ClusterOperation operation
-) : ICutoverData
+) : IUpgradeData
 {
     private const int ChunkBytes = 4 << 20;
 
     private readonly DataExchange _exchange = new(context, operation.Generation);
 
+    public bool HasNewData => _exchange.HasNewData;
+
     /// <summary>Holds the name of the bootstrap superuser, which cannot be queried after the shutdown.</summary>
     private string UserFile => Path.Join(_exchange.Root, "user");
+
+    /// <summary>Returns the databases that accept connections. A limit of -2 marks one that is partly dropped.</summary>
+    public static async Task<List<string>> ListDatabasesAsync(
+        ServerContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        const string Query = "SELECT datname::text FROM pg_database WHERE datallowconn AND datconnlimit <> -2";
+        await using var session = await context.ConnectAsync(NewPrograms.QueryTimeout, cancellationToken);
+        return (await session.QueryAsync(Query)).ConvertAll(row => $"{row[0]}");
+    }
 
     /// <summary>Runs the statements in each database, and returns all of their rows.</summary>
     public static async Task<List<object?[]>> QueryDatabasesAsync(
@@ -37,18 +50,9 @@ internal sealed class MajorUpgrade(
     )
     {
         var rows = new List<object?[]>();
-        await using var first = await context.ConnectAsync(NewPrograms.QueryTimeout, cancellationToken);
-        foreach (
-            var database in await first.QueryAsync(
-                "SELECT datname::text FROM pg_database WHERE datallowconn AND datconnlimit <> -2"
-            )
-        )
+        foreach (var database in await ListDatabasesAsync(context, cancellationToken))
         {
-            await using var session = await context.ConnectAsync(
-                BackupTool.LongTimeout,
-                cancellationToken,
-                $"{database[0]}"
-            );
+            await using var session = await context.ConnectAsync(BackupTool.LongTimeout, cancellationToken, database);
             foreach (var statement in statements)
             {
                 rows.AddRange(await session.QueryAsync(statement));
@@ -58,38 +62,22 @@ internal sealed class MajorUpgrade(
         return rows;
     }
 
-    public async Task<StepOutcome> ExecuteAsync(
-        StepAction action,
-        ClusterState cluster,
-        CancellationToken cancellationToken
-    )
+    public Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken) =>
+        new UpgradeCheck(context, programs, tool, _exchange).RunAsync(
+            cluster,
+            operation.Request.AllowSlotLoss,
+            cancellationToken
+        );
+
+    public async Task DeleteOldAsync()
     {
-        switch (action)
+        if (!_exchange.KeepsOld)
         {
-            case StepAction.CheckUpgrade:
-                return await new UpgradeCheck(context, programs, tool, _exchange).RunAsync(
-                    cluster,
-                    operation.Request.AllowSlotLoss,
-                    cancellationToken
-                );
-            case StepAction.PrepareUpgrade:
-                await PrepareAsync(cancellationToken);
-                return new();
-            case StepAction.FinishUpgrade:
-                return await FinishAsync(cancellationToken);
-            case StepAction.Analyze:
-                await _exchange.DeleteAsync();
-                return await AnalyzeAsync(cancellationToken);
-            default:
-                await _exchange.DeleteAsync();
-                return new();
+            await _exchange.DeleteOldAsync(await LocalStepTools.IsServerRunningAsync(context));
         }
     }
 
-    public async Task<(string SystemIdentifier, WalPosition Checkpoint)> ConvertAsync(
-        Timeline unused,
-        CancellationToken cancellationToken
-    )
+    public async Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken)
     {
         var wal = new KeptWalDirectory(Path.Join(context.DataDirectory, "pg_wal"));
         var (oldServer, newServer) = (
@@ -118,17 +106,17 @@ internal sealed class MajorUpgrade(
         ];
 
         // In the data directory, the agent would take the server that pg_upgrade starts for a primary.
-        _exchange.MoveOut(keep: false);
+        _exchange.MoveOut();
         await programs.RunAsync("pg_upgrade", newServer.Data, arguments, cancellationToken);
         WriteCatalogArchive();
         var control = PgControlFile.Read(newServer.Data);
-        return (control.SystemIdentifier, control.Checkpoint);
+        _exchange.MarkReady(keepsOld: false);
+        return new(control.SystemIdentifier, control.Checkpoint);
     }
 
     public Task InstallAsync()
     {
-        _exchange.MoveOut(keep: false);
-        _exchange.MoveIn();
+        _exchange.Install();
         return Task.CompletedTask;
     }
 
@@ -136,6 +124,7 @@ internal sealed class MajorUpgrade(
     {
         try
         {
+            await _exchange.BeginAsync();
             UnixFileSystem.CreatePrivateDirectories(Path.Join(_exchange.New, DataExchange.TemporaryStatistics));
             await using (
                 var archive = File.Create(
@@ -152,7 +141,8 @@ internal sealed class MajorUpgrade(
 
             await TurnIntoStandbyAsync(cancellationToken);
             await programs.RunAsync("initdb", _exchange.New, ["--sync-only", _exchange.New], cancellationToken);
-            await InstallAsync();
+            _exchange.MarkReady(keepsOld: false);
+            _exchange.Install();
         }
         catch (Exception e)
             when (e
@@ -164,7 +154,7 @@ internal sealed class MajorUpgrade(
                         or StepFailedException
             )
         {
-            await _exchange.CleanUpAsync();
+            await _exchange.RevertAsync();
             throw e as StepFailedException
                 ?? new("the catalogs of the new primary cannot be fetched or installed", e.Message);
         }
@@ -172,15 +162,17 @@ internal sealed class MajorUpgrade(
 
     public Task RevertAsync() => _exchange.RevertAsync();
 
-    private async Task PrepareAsync(CancellationToken cancellationToken)
+    public async Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
         context.Configuration.SetUpgradedPrograms(programs.Version.Major, programs.BinDirectory);
         if (operation.Request.Member == context.Options.Name)
         {
-            await _exchange.DeleteAsync();
+            await _exchange.BeginAsync();
             AtomicFile.Write(UserFile, await programs.InitializeAsync(_exchange.New, cancellationToken));
             await programs.RunAsync("initdb", _exchange.New, ["--sync-only", _exchange.New], cancellationToken);
         }
+
+        return new();
     }
 
     /// <summary>With the control file of a primary, the data would count as a second history of timeline 1.</summary>
@@ -238,44 +230,30 @@ internal sealed class MajorUpgrade(
         }
     }
 
-    /// <summary>A failure is only a warning, because the replicas are more urgent.</summary>
-    private async Task<StepOutcome> FinishAsync(CancellationToken cancellationToken)
+    public async Task<StepOutcome> FinishAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            string[] firstStage =
-            [
-                "SET default_statistics_target = 1",
-                "SET vacuum_cost_delay = 0",
-                "ANALYZE (SKIP_LOCKED)",
-            ];
-            await Task.WhenAll(
-                tool.UsesPgBackRest ? tool.UpgradeStanzaAsync(cancellationToken) : Task.CompletedTask,
-                programs.Version.Has(PostgresCapability.UpgradedStatistics)
-                    ? Task.CompletedTask
-                    : QueryDatabasesAsync(context, firstStage, cancellationToken)
-            );
-            return new();
-        }
-        catch (StepFailedException e)
-        {
-            return e.ToWarning("no WAL is archived until you run pgbackrest stanza-upgrade");
-        }
-        catch (NpgsqlException e)
-        {
-            return new(Detail: SqlErrors.Describe(e)) { Warning = "the first statistics are incomplete" };
-        }
+        string[] firstStage =
+        [
+            "SET default_statistics_target = 1",
+            "SET vacuum_cost_delay = 0",
+            "ANALYZE (SKIP_LOCKED)",
+        ];
+        await Task.WhenAll(
+            tool.UsesPgBackRest ? tool.UpgradeStanzaAsync(cancellationToken) : Task.CompletedTask,
+            programs.Version.Has(PostgresCapability.UpgradedStatistics)
+                ? Task.CompletedTask
+                : QueryDatabasesAsync(context, firstStage, cancellationToken)
+        );
+        return new();
     }
 
-    private async Task<StepOutcome> AnalyzeAsync(CancellationToken cancellationToken)
+    public async Task<StepOutcome> AnalyzeAsync(CancellationToken cancellationToken)
     {
         const string Outdated =
             "SELECT format('%s in %s', name, current_database()) FROM pg_available_extensions WHERE installed_version <> default_version";
         var extensions = await QueryDatabasesAsync(context, ["ANALYZE (SKIP_LOCKED)", Outdated], cancellationToken);
         return new()
         {
-            Note =
-                $"The members now use the programs of version {programs.Version.Major}. Update postgresql.bin_dir before you add a member.",
             Warning =
                 extensions.Count > 0
                     ? $"run ALTER EXTENSION ... UPDATE for {string.Join(", ", extensions.Select(row => row[0]))}"

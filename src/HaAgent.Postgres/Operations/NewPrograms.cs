@@ -9,25 +9,21 @@ using HaAgent.Postgres.Versions;
 namespace HaAgent.Postgres.Operations;
 
 /// <summary>Runs the programs of the version to upgrade to. A failure is a <see cref="StepFailedException"/>.</summary>
-/// <param name="pattern">The value of <see cref="UpgradeSchema.BinDirectory"/>.</param>
-internal sealed class NewPrograms(ServerContext context, int major, string? pattern)
+internal sealed partial class NewPrograms(ServerContext context, int major)
 {
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromMinutes(2);
 
-    private static readonly string[] Required =
-    [
-        "postgres",
-        "initdb",
-        "pg_ctl",
-        "pg_upgrade",
-        "pg_controldata",
-        "pg_basebackup",
-        "pg_rewind",
-    ];
+    /// <summary>The warnings of the programs that have succeeded, with their reports.</summary>
+    public List<string> Warnings { get; } = [];
 
     public PostgresVersion Version => new(major * 10000);
 
-    public string BinDirectory => field ??= Find();
+    public string BinDirectory =>
+        field ??= new ProgramLocator(context).Find(
+            major,
+            PostgresVersion.OfDataDirectory(context.DataDirectory).Major,
+            out var problem
+        ) ?? throw new StepFailedException(problem);
 
     /// <summary>Creates an empty cluster that <c>pg_upgrade</c> accepts as the successor of the running one.</summary>
     /// <returns>The name of the bootstrap superuser.</returns>
@@ -77,6 +73,7 @@ internal sealed class NewPrograms(ServerContext context, int major, string? patt
     public string[] GetUpgradeArguments(PrivateServer server, string user) =>
         [
             "--link",
+            "--retain", // Otherwise it deletes the reports to which its warnings refer.
             $"--jobs={Environment.ProcessorCount}",
             $"--old-bindir={Path.GetDirectoryName(context.Configuration.GetToolPath("postgres"))}",
             $"--new-bindir={BinDirectory}",
@@ -87,70 +84,58 @@ internal sealed class NewPrograms(ServerContext context, int major, string? patt
         ];
 
     /// <param name="data">The new data. The program runs in its parent, and finds a password file there.</param>
-    public async Task RunAsync(string program, string data, string[] arguments, CancellationToken cancellationToken)
+    /// <param name="login">Environment variables for a connection to a server.</param>
+    public async Task RunAsync(
+        string program,
+        string data,
+        string[] arguments,
+        CancellationToken cancellationToken,
+        Dictionary<string, string>? login = null
+    )
     {
         var work = Path.GetDirectoryName(data)!;
         var command = new Command(context.Configuration.GetToolPath(program, BinDirectory), arguments)
         {
             WorkingDirectory = work,
             IsWithheld = name => CleanEnvironment.IsWithheld(name) || name.StartsWith("PG", StringComparison.Ordinal),
-            Environment = new Dictionary<string, string>
+            Environment = new Dictionary<string, string>(login ?? [])
             {
                 [BackupTool.MarkerVariable] = context.DataDirectory,
                 ["PGPASSFILE"] = Path.Join(work, "pgpass"),
-                ["PGOPTIONS"] = "-c statement_timeout=0 -c lock_timeout=0",
+                ["PGOPTIONS"] = "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off",
             },
         };
-        if (
-            await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken) is
-            { Succeeded: false } result
-        )
+        var result = await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
+        var output = result.Output + result.Error;
+        if (!result.Succeeded)
         {
             throw new StepFailedException(
                 $"{program} of version {major} has failed; remove the cause that it reports",
-                Describe(result, work)
+                Describe(output, work)
+            );
+        }
+
+        if (program == "pg_upgrade")
+        {
+            Warnings.AddRange(
+                UpgradeWarning().Matches(output).Select(match => $"pg_upgrade: {Describe(match.Value, work)}")
             );
         }
     }
 
-    /// <summary>
-    /// Includes the report to which <c>pg_upgrade</c> refers, because that file is about to be deleted.
-    /// </summary>
-    private static string Describe(ProcessResult result, string work)
+    /// <summary>Includes the report or the log to which <c>pg_upgrade</c> refers.</summary>
+    private static string Describe(string output, string work)
     {
-        const int MaxLines = 12;
-        var output = result.Output + result.Error;
-        var report = output.Split(['"', ' ', '\n']).LastOrDefault(word => Path.GetExtension(word) is ".txt" or ".log");
-        var lines = GetLines(output)
-            .Concat(GetLines(report is null ? "" : LogTail.ReadEnd(Path.GetFullPath(report, work))));
-        return CredentialMask.MaskCredentials(string.Join("\n  ", lines));
-
-        static IEnumerable<string> GetLines(string text) =>
-            text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                .Where(line => !line.EndsWith(" ok", StringComparison.Ordinal))
-                .TakeLast(MaxLines);
+        var reports = output.Split(['"', ' ', '\n']).Where(word => Path.GetExtension(word) is ".txt" or ".log");
+        var report = reports.Select(name => Path.GetFullPath(name, work)).LastOrDefault(File.Exists);
+        var text = LogExcerpt.Quote(output.Split('\n').Where(line => !line.EndsWith(" ok", StringComparison.Ordinal)));
+        return report is null ? text : $"{text}\n{LogExcerpt.Quote(File.ReadLines(report))}";
     }
 
-    private string Find()
-    {
-        var (current, oldMajor) = (
-            context.Configuration.BinDirectory,
-            PostgresVersion.OfDataDirectory(context.DataDirectory).Major
-        );
-        string[] usual =
-        [
-            current.Replace($"{oldMajor}", "%v", StringComparison.Ordinal),
-            "/usr/lib/postgresql/%v/bin",
-            "/usr/pgsql-%v/bin",
-        ];
-        var directories = (pattern is null ? usual.Except([current]) : [pattern])
-            .Select(path => path.Replace("%v", $"{major}", StringComparison.Ordinal))
-            .ToList();
-        return directories.Find(directory =>
-            Required.All(name => UnixFileSystem.IsExecutable(context.Configuration.GetToolPath(name, directory)))
-        )
-            ?? throw new StepFailedException(
-                $"PostgreSQL {major} is not in {string.Join(" or ", directories)}; install it, or set haagent.upgrade.bin_dir"
-            );
-    }
+    /// <summary>Matches a line with a warning, and its explanation up to the next line with a status.</summary>
+    [GeneratedRegex(
+        @"^.*( warning$|\bwarning:).*(\n(?!.* (ok|warning|notice)$|\*|Upgrade Complete).*)*",
+        RegexOptions.Multiline | RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex UpgradeWarning();
 }

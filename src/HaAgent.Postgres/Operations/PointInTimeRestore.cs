@@ -41,25 +41,9 @@ internal sealed class PointInTimeRestore : ICutoverData
 
     private string Database => _context.Configuration.Database;
 
-    public async Task<StepOutcome> ExecuteAsync(
-        StepAction action,
-        ClusterState cluster,
-        CancellationToken cancellationToken
-    )
-    {
-        _tool.SystemIdentifier = cluster.Initialize;
-        return action switch
-        {
-            StepAction.CheckTarget => await CheckAsync(cluster, cancellationToken),
-            StepAction.Recover => await RestoreAsync(cluster, cancellationToken),
-            _ => new(),
-        };
-    }
+    public bool HasNewData => _exchange.HasNewData;
 
-    public async Task<(string SystemIdentifier, WalPosition Checkpoint)> ConvertAsync(
-        Timeline unused,
-        CancellationToken cancellationToken
-    )
+    public async Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken)
     {
         var control = PgControlFile.Read(_server.Data);
         if (control.State is not (ControlState.InArchiveRecovery or ControlState.ShutDownInRecovery))
@@ -86,42 +70,32 @@ internal sealed class PointInTimeRestore : ICutoverData
             await session.ExecuteAsync("SELECT pg_promote(wait_seconds => 86400)");
             await session.ExecuteAsync("SET default_transaction_read_only = off");
             await ClusterBootstrapper.UpdateRolesAsync(session, _context.Options);
+            var databases = new RestoredDatabases(_server, session, cancellationToken);
+            await databases.DisableSubscriptionsAsync();
+            await databases.RemoveDroppedTablespacesAsync();
         }
 
         await _server.StopAsync(cancellationToken);
         await _server.RemoveAsync();
-        RestoredServer.PermitLinks(_server.Data);
         control = PgControlFile.Read(_server.Data);
-        return control.State == ControlState.ShutDown && control.Checkpoint.Timeline >= unused
-            ? (control.SystemIdentifier, control.Checkpoint)
-            : throw DescribeExit();
+        if (control.State != ControlState.ShutDown || control.Checkpoint.Timeline < unused)
+        {
+            throw DescribeExit();
+        }
+
+        _exchange.MarkReady(keepsOld: true);
+        return new(control.SystemIdentifier, control.Checkpoint);
     }
 
     public Task InstallAsync()
     {
-        if (!DataExchange.HasData(_exchange.New))
-        {
-            throw new StepFailedException($"the restored data in {_exchange.New} is gone; restore again");
-        }
-
-        _exchange.MoveOut(keep: true);
-        _context.CreationMarker.Remove();
-        _context.RewindMarker.Remove();
-        if (!File.Exists(PostgresConfFile.GetAutoConfPath(_context.DataDirectory)))
-        {
-            RestoreConfiguration();
-        }
-
-        _exchange.MoveIn();
-        UnixFileSystem.DeleteDirectoryIfExists(_exchange.New);
+        _exchange.Install();
         return Task.CompletedTask;
     }
 
-    public Task LinkAsync(Upstream primary, CancellationToken cancellationToken) => throw new NotSupportedException();
-
     public Task RevertAsync() => _exchange.RevertAsync();
 
-    private async Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken)
+    public async Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
         if (_target.End && !_isInspected && !_tool.RestoresWithPgBackRest)
         {
@@ -131,7 +105,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         _exchange.CheckLayout();
-        var backup = BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster)[0];
+        var backup = (await ChooseBackupsAsync(cluster, cancellationToken))[0];
         var control = await _context.ControlData.ReadAsync(cancellationToken);
         if (
             ValueParsers.ParseInteger(control.GetValueOrDefault("Bytes per WAL segment")) is { } segmentBytes
@@ -149,21 +123,21 @@ internal sealed class PointInTimeRestore : ICutoverData
             SpaceRemedy,
             [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values]
         );
+        var source =
+            $"{_context.Options.Name} can restore the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})";
         return new()
         {
-            Note =
-                $"{_context.Options.Name} can restore the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})",
+            Note = StepOutcome.Join(source, await DescribeLastCommitAsync(cluster, backup, cancellationToken)),
             CanBackUp = _tool.CanCreate,
+            HasBackup = true,
         };
     }
 
-    private async Task<StepOutcome> RestoreAsync(ClusterState cluster, CancellationToken cancellationToken)
+    public async Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
-        var timeline = _target.Timeline > 0 ? _target.Timeline : cluster.LastPrimaryTimeline.Value;
-        foreach (var backup in BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster))
+        foreach (var backup in await ChooseBackupsAsync(cluster, cancellationToken))
         {
-            await _exchange.DeleteAsync();
-            UnixFileSystem.CreatePrivateDirectories(_server.Data);
+            await _exchange.BeginAsync();
             var tablespaces = (await LocateTablespacesAsync(backup, cancellationToken)).ToDictionary(
                 entry => entry.Key,
                 entry => _exchange.CreateDirectoryFor(entry.Value, "new")
@@ -175,13 +149,95 @@ internal sealed class PointInTimeRestore : ICutoverData
                 throw new StepFailedException($"the backup {backup.Label} belongs to another cluster");
             }
 
-            if (await RecoverAsync(_restored.Prepare(_target with { Timeline = timeline }), cancellationToken))
+            if (await RecoverToTargetAsync(GetTimeline(cluster), backup, cancellationToken))
             {
-                return await DescribeResultAsync(cluster.Status.Optime, cancellationToken);
+                return await ExamineAsync(cluster.Status.Optime, cancellationToken);
             }
         }
 
         throw DescribeExit();
+    }
+
+    private async Task<List<BackupInfo>> ChooseBackupsAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        _tool.SystemIdentifier = cluster.Initialize;
+        return BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster);
+    }
+
+    private Timeline GetTimeline(ClusterState cluster) =>
+        _target.Timeline > 0 ? new(_target.Timeline) : cluster.LastPrimaryTimeline;
+
+    /// <summary>Returns a clause on the last commit before a target time; null if that cannot be found quickly.</summary>
+    private async Task<string?> DescribeLastCommitAsync(
+        ClusterState cluster,
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        // pgBackRest fetches WAL only for an existing data directory.
+        var data = _context.DataDirectory;
+        if (_target.Time is not { } time || backup.FirstWalPath is not { } first || !DataExchange.HasData(data))
+        {
+            return null;
+        }
+
+        using var archive = new ArchiveReader(_context, _tool.GetWalCommand(data) ?? "false", data);
+        var result = await new CommitSearch(archive, GetTimeline(cluster), time).RunAsync(
+            Path.GetFileName(first),
+            await _tool.ListWalAsync(backup, cancellationToken),
+            cancellationToken
+        );
+        return result switch
+        {
+            { IsComplete: false } =>
+                "the last commit before the target is unknown, because no later one is archived yet",
+            { LastCommit.CommittedAt: { } at } => $"the last commit before the target is from {_target.Format(at)}",
+            _ => "nothing was committed between that backup and the target",
+        };
+    }
+
+    /// <summary>Recovers the backup. A target time is first replaced by the LSN of the last commit before it.</summary>
+    /// <returns>Whether the server has paused at the target.</returns>
+    private async Task<bool> RecoverToTargetAsync(
+        Timeline timeline,
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        var values = _restored.Prepare(_target with { Timeline = timeline.Value });
+        var search = default(CommitSearchResult);
+        if (_target.Time is { } time && _restored.FindFirstSegment() is { } first)
+        {
+            using var archive = new ArchiveReader(_context, values["restore_command"], _server.Data);
+            search = await new CommitSearch(archive, timeline, time).RunAsync(
+                first,
+                await _tool.ListWalAsync(backup, cancellationToken),
+                cancellationToken
+            );
+        }
+
+        // If the archive seems to end too early, let PostgreSQL find out why.
+        if (!search.IsComplete)
+        {
+            return await RecoverAsync(values, cancellationToken);
+        }
+
+        values.Remove("recovery_target_time");
+        if (search.LastCommit is { } commit && commit.End.Value > backup.Lsn)
+        {
+            var hasPaused = await RecoverAsync(
+                new(values) { ["recovery_target_lsn"] = $"{commit.Position}" },
+                cancellationToken
+            );
+
+            // Not every tool reports where its backups end.
+            if (hasPaused || !_server.Log.Contains("before consistent recovery point", StringComparison.Ordinal))
+            {
+                return hasPaused;
+            }
+        }
+
+        return await RecoverAsync(new(values) { ["recovery_target"] = "immediate" }, cancellationToken);
     }
 
     /// <summary>This member's location of a tablespace may differ from that of the member that was backed up.</summary>
@@ -250,15 +306,25 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
     }
 
-    private async Task<StepOutcome> DescribeResultAsync(Lsn lastKnown, CancellationToken cancellationToken)
+    private async Task<StepOutcome> ExamineAsync(Lsn lastKnown, CancellationToken cancellationToken)
     {
         await using var session = await _server.ConnectAsync(Database, cancellationToken);
         var row = (
             await session.QueryAsync(
-                "SELECT pg_last_wal_replay_lsn()::text, pg_last_xact_replay_timestamp()::text, current_user::text"
+                "SELECT pg_last_wal_replay_lsn()::text, (extract(epoch FROM pg_last_xact_replay_timestamp()) * 1e6)::bigint, current_user::text"
             )
         )[0];
-        var commit = row[1] is null ? "" : $", and its last commit is from {row[1]}";
+        DateTimeOffset? lastCommit = row[1] is long micros
+            ? DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(micros)
+            : null;
+        var commit = lastCommit is { } at ? $", and its last commit is from {_target.Format(at)}" : "";
+        var databases = new RestoredDatabases(_server, session, cancellationToken);
+        var defects = await databases.FindDefectsAsync();
+        if (lastCommit > _target.Time)
+        {
+            defects.Add("the backup has ended after the target, so the data has later commits");
+        }
+
         string[] psql =
         [
             "psql",
@@ -275,8 +341,13 @@ internal sealed class PointInTimeRestore : ICutoverData
             $" To read it on {_context.Options.Name}, as {Environment.UserName}: {string.Join(' ', psql.Select(ShellArguments.Quote))}";
         return new()
         {
-            Note = $"The restored data ends at {row[0]}{commit}.{(_isInspected ? access : "")}",
-            Warning = isIncomplete ? $"the last primary had reached {lastKnown}" : null,
+            Note = $"The restored data ends at {row[0]}{commit}.{(_isInspected || defects.Count > 0 ? access : "")}",
+            Warning = StepOutcome.Join([
+                .. defects,
+                isIncomplete ? $"the last primary had reached {lastKnown}" : null,
+                await databases.DescribeSubscriptionsAsync(),
+            ]),
+            NeedsInspection = defects.Count > 0,
         };
     }
 
@@ -287,24 +358,4 @@ internal sealed class PointInTimeRestore : ICutoverData
                 : "the WAL archive ends or has a gap before the target; check the target, or use --to-end",
             "a tablespace was created between the backup and the target; choose an earlier target, or see docs/operate/restore.md#create-the-cluster-again-from-a-backup"
         );
-
-    /// <summary>Takes the operator's files from the backup, for a member that has lost its data directory.</summary>
-    private void RestoreConfiguration()
-    {
-        var missing = Directory
-            .GetFileSystemEntries(_exchange.New)
-            .Except(DataExchange.ListServerEntries(_exchange.New))
-            .Where(path =>
-                Path.GetFileName(path) is not "global" and var name
-                && !Path.Exists(Path.Join(_context.DataDirectory, name))
-            );
-        DataExchange.Move(missing, _context.DataDirectory);
-        if (Path.Join(_context.DataDirectory, RestoredServer.SavedAutoConf) is var saved && File.Exists(saved))
-        {
-            File.Move(saved, PostgresConfFile.GetAutoConfPath(_context.DataDirectory));
-        }
-
-        new DataDirectoryManager(_context).RestrictPermissions();
-        CopiedDataDirectory.PrepareForStart(_context);
-    }
 }

@@ -87,23 +87,24 @@ internal sealed class PrivateServer(ServerContext context, string data)
             ["huge_pages"] = "off",
             ["lc_messages"] = "C",
         };
-        UnixFileSystem.CreatePrivateDirectories(SocketDirectory);
+        PrivateDirectory.Create(SocketDirectory);
         File.WriteAllLines(values["hba_file"], unusedHbaLines.Prepend("local all all trust"));
         File.WriteAllLines(ConfigFile, values.Select(entry => $"{entry.Key} = {PostgresConfFile.Quote(entry.Value)}"));
     }
 
     /// <summary>Returns when the server accepts connections, recovers without hot standby, or has exited.</summary>
     /// <param name="binDirectory">Null for the programs that the member uses.</param>
-    public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken)
+    /// <param name="options">Further options of <c>postgres</c>.</param>
+    public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken, string options = "")
     {
         // A killed server leaves its socket lock file, which prevents a start if its PID is a zombie or was reused.
         await RemoveAsync();
-        UnixFileSystem.CreatePrivateDirectories(SocketDirectory);
+        PrivateDirectory.Create(SocketDirectory);
         File.Delete(LogFile);
         var timeout = $"--timeout={(int)BackupTool.LongTimeout.TotalSeconds}";
         var command = new Command(
             context.Configuration.GetToolPath("pg_ctl", binDirectory),
-            ["start", "-D", data, "-l", LogFile, timeout, "-o", GetOptions()]
+            ["start", "-D", data, "-l", LogFile, timeout, "-o", $"{GetOptions()} {options}"]
         );
         await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
     }
@@ -134,7 +135,10 @@ internal sealed class PrivateServer(ServerContext context, string data)
     public async Task RemoveAsync()
     {
         await KillAsync();
-        UnixFileSystem.DeleteDirectoryIfExists(SocketDirectory);
+        if (PrivateDirectory.IsOwn(SocketDirectory))
+        {
+            Directory.Delete(SocketDirectory, recursive: true);
+        }
     }
 
     private async Task KillAsync()

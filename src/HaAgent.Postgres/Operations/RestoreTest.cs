@@ -19,25 +19,24 @@ public sealed class RestoreTest
 {
     private const string SpaceRemedy = "set haagent.backup.scratch_dir";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly ServerContext _context;
     private readonly BackupTool _tool;
     private readonly JsonObject _settings;
     private readonly PrivateServer _server;
+    private readonly string _parent;
+    private readonly string _prefix;
     private readonly string _root;
 
     internal RestoreTest(ServerContext context, BackupTool tool, JsonObject settings)
     {
         (_context, _tool, _settings) = (context, tool, settings);
-        var parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory);
+        _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory)!;
 
-        // Members may share the parent.
-        _root = Path.Join(
-            parent,
-            $"haagent-verify-{PrivateServer.Abbreviate($"{context.Options.Scope}/{context.Options.Name}")}"
-        );
+        // Members may share the parent, and so may other users, who must not be able to predict the name.
+        _prefix = $"haagent-verify-{PrivateServer.Abbreviate($"{context.Options.Scope}/{context.Options.Name}")}";
+        _root = Path.Join(_parent, $"{_prefix}-{Guid.NewGuid():N}");
         _server = new(context, Path.Join(_root, "data"));
     }
 
@@ -50,31 +49,17 @@ public sealed class RestoreTest
             throw new StepFailedException("there is no backup; run haagentctl backup create");
         }
 
+        // Without the sticky bit, another user could put a directory of their own in place of the test's.
+        var mode = UnixFileSystem.Stat(_parent)?.Mode & (UnixFileMode.OtherWrite | UnixFileMode.StickyBit);
+        if (mode == UnixFileMode.OtherWrite && _parent != Path.GetDirectoryName(_context.DataDirectory))
+        {
+            throw new StepFailedException(
+                $"every user can replace the files in {_parent}; run chmod +t on it, or change haagent.backup.scratch_dir"
+            );
+        }
+
         DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
         return latest;
-    }
-
-    /// <summary>On the primary, creates a restore point and waits until its WAL is archived.</summary>
-    public async Task ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken)
-    {
-        const string IsWaiting = "SELECT FROM pg_ls_archive_statusdir() WHERE name = $1 || '.ready'";
-        var deadline = _context.Now + Timeout;
-        await using var session = await _context.ConnectAsync(Timeout * 2, cancellationToken);
-
-        // A recovery to a time needs a later commit.
-        await session.ExecuteAsync("SELECT pg_current_xact_id()::text");
-        var file =
-            $"{(await session.QueryAsync("SELECT pg_walfile_name(pg_create_restore_point($1))", restorePoint))[0][0]}";
-        await session.ExecuteAsync("SELECT pg_switch_wal()::text");
-        while (await session.QueryAsync(IsWaiting, file) is [_, ..])
-        {
-            if (_context.Now > deadline)
-            {
-                throw new StepFailedException($"the WAL file {file} is not archived; see haagentctl doctor");
-            }
-
-            await Task.Delay(PollInterval, _context.Clock, cancellationToken);
-        }
     }
 
     /// <summary>Recovers up to the restore point, so that a gap in the archive is a failure.</summary>
@@ -84,6 +69,7 @@ public sealed class RestoreTest
         var latest = await CheckAsync(cancellationToken);
         try
         {
+            PrivateDirectory.Create(_root);
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
             await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
@@ -98,9 +84,14 @@ public sealed class RestoreTest
     /// <summary>Stops and removes what a test has left, including that of a previous agent.</summary>
     public async Task CleanUpAsync()
     {
-        await _server.RemoveAsync();
-        RestoredServer.PermitLinks(_server.Data);
-        UnixFileSystem.DeleteDirectoryIfExists(_root);
+        var roots = UnixFileSystem.IsReadable(_parent) ? Directory.GetDirectories(_parent, $"{_prefix}*") : [_root];
+        foreach (var root in roots.Where(PrivateDirectory.IsOwn))
+        {
+            var server = new PrivateServer(_context, Path.Join(root, "data"));
+            await server.RemoveAsync();
+            RestoredServer.PermitLinks(server.Data);
+            Directory.Delete(root, recursive: true);
+        }
     }
 
     private async Task RecoverAsync(string restorePoint, CancellationToken cancellationToken)

@@ -5,6 +5,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Operations;
 
@@ -80,6 +81,12 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
         return values;
     }
 
+    /// <summary>Returns the WAL segment in which the backup begins, or null if it has no label.</summary>
+    public string? FindFirstSegment() =>
+        Path.Join(server.Data, DataDirectoryReader.BackupLabel) is var label && File.Exists(label)
+            ? File.ReadAllText(label).Split([' ', ')']).FirstOrDefault(WalSegment.IsSegmentName)
+            : null;
+
     /// <param name="missedTarget">The cause and the remedy if the WAL has ended too early.</param>
     /// <param name="newTablespace">The cause and the remedy if the WAL creates a tablespace.</param>
     public StepFailedException DescribeExit(string missedTarget, string newTablespace)
@@ -93,7 +100,7 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
             _ => "the restored server does not start",
         };
         var lines = server.Log.Split('\n').Where(line => !line.Contains("restored log file", StringComparison.Ordinal));
-        return new(cause, CredentialMask.MaskCredentials(string.Join("\n  ", lines.TakeLast(10))));
+        return new(cause, CredentialMask.MaskCredentials(LogExcerpt.Quote(lines)));
     }
 
     private static string GetLinks(string data) => Path.Join(data, "pg_tblspc");

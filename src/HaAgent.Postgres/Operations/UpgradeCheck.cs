@@ -84,9 +84,10 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
         // The catalogs are dumped, restored, logged, and packed for the replicas.
         var catalogs = await MajorUpgrade.QueryDatabasesAsync(context, [CatalogBytes], cancellationToken);
         DiskSpace.Require(4 * catalogs.Sum(row => (long)row[0]!), "free some space", scratch.Root);
+        var rehearsal = new StepOutcome();
         try
         {
-            await scratch.DeleteAsync();
+            await scratch.BeginAsync();
             var user = await programs.InitializeAsync(_server.Data, cancellationToken);
             await (
                 tool.UsesPgBackRest
@@ -98,6 +99,7 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
             {
                 await CheckReplicationAsync(cluster, allowSlotLoss, cancellationToken);
                 await RunPgUpgradeCheckAsync(user, cancellationToken);
+                rehearsal = await new UpgradeRehearsal(context, programs, _server, user).RunAsync(cancellationToken);
             }
             else
             {
@@ -106,14 +108,18 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
         }
         finally
         {
-            await scratch.DeleteAsync();
+            await scratch.DeleteNewAsync();
         }
 
-        return new()
+        return rehearsal with
         {
-            Note = $"{context.Options.Name} can run its databases and settings with {programs.BinDirectory}",
-            Warning = _warnings.Count > 0 ? string.Join("; ", _warnings) : null,
+            Note = StepOutcome.Join(
+                $"{context.Options.Name} can run its databases and settings with {programs.BinDirectory}",
+                rehearsal.Note
+            ),
+            Warning = StepOutcome.Join([.. _warnings, rehearsal.Warning]),
             CanBackUp = tool.CanCreate,
+            HasBackup = !tool.CanList || await tool.ListAsync(cancellationToken) is [_, ..],
         };
     }
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
@@ -114,6 +115,11 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["sync_quorum"] = record.Sync.Quorum,
             ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
         };
+        if (record.LastingState.Revision > 0)
+        {
+            json["state"] = JsonNode.Parse(record.LastingState.ToJson());
+        }
+
         if (record.Upstream is { } upstream)
         {
             json["upstream"] = new JsonObject { ["name"] = upstream.Name.Value, ["conn_url"] = upstream.ConnUrl };
@@ -153,6 +159,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             SystemIdentifier = ParseString(root.GetProperty("system_identifier")),
             CopyId = ParseString(root.GetProperty("copy_id")),
             Generation = root.GetInteger("generation") ?? 0,
+            LastingState = JsonInput.Deserialize($"{root.GetField("state")}", OperationJson.Default.LastingState)
+                ?? LastingState.None,
             PreviousSystemIdentifier = root.GetText("previous_system_identifier") ?? "",
             HighestPosition = new(
                 ParseTimeline(root.GetProperty("timeline")),

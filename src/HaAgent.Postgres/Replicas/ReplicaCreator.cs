@@ -41,6 +41,12 @@ internal sealed class ReplicaCreator(
             return layoutProblem;
         }
 
+        var programs = new ProgramLocator(context);
+        if (plan.Source is not null && await programs.SelectForAsync(plan.Source, cancellationToken) is { } missing)
+        {
+            return missing;
+        }
+
         if (address is not null)
         {
             await new OrphanedDirectories(context, backlog, address).ClearAsync(cancellationToken);
@@ -62,6 +68,7 @@ internal sealed class ReplicaCreator(
             );
             if (problem is null)
             {
+                await programs.SelectForDataAsync(cancellationToken);
                 backlog.Kept.ReleaseAll(); // A custom method may have copied the source's backlog.
                 PgLog.ReplicaCreated(context.Log, method.Name);
                 return null;

@@ -76,6 +76,9 @@ public sealed record PostgresOptions
     /// </summary>
     public string? RunDirectory { get; init; }
 
+    /// <summary>The value of <see cref="UpgradeSchema.BinDirectory"/>, or null.</summary>
+    public string? UpgradeBinDirectory { get; init; }
+
     /// <summary>The file that receives the postmaster's output. The agent copies it to standard error.</summary>
     public string PostmasterLog =>
         RunDirectory is { } run && !IsParentDirectoryWritable
@@ -135,6 +138,7 @@ public sealed record PostgresOptions
             PostBootstrap = [.. BootstrapSchema.PostBootstrap.Read(root) ?? []],
             BootstrapHba = [.. BootstrapSchema.Hba.Read(root) ?? []],
             RunDirectory = runDirectory,
+            UpgradeBinDirectory = UpgradeSchema.BinDirectory.Read(root),
             DivergedWal = DivergedWalOptions.Read(root, dataDirectory),
         };
 
@@ -154,6 +158,7 @@ public sealed record PostgresOptions
             Replication = reloaded.Replication,
             Rewind = reloaded.Rewind,
             DivergedWal = reloaded.DivergedWal,
+            UpgradeBinDirectory = reloaded.UpgradeBinDirectory,
         };
 
     private static List<string> ReadInitDb(JsonObject root) =>

@@ -6,7 +6,11 @@ namespace HaAgent.Postgres.Wal;
 
 /// <summary>A complete WAL record with a correct checksum.</summary>
 /// <param name="End">The LSN after the record and its padding. A segment switch ends with its segment.</param>
-internal sealed record WalRecord(Lsn Position, Lsn Previous, Lsn End, bool IsSwitch, bool IsShutdownCheckpoint);
+internal sealed record WalRecord(Lsn Position, Lsn Previous, Lsn End, bool IsSwitch, bool IsShutdownCheckpoint)
+{
+    /// <summary>When the transaction was committed or prepared; null for any other kind of record.</summary>
+    public DateTimeOffset? CommittedAt { get; init; }
+}
 
 /// <summary>Reads the records of one timeline. It blocks and throws like <see cref="WalPageReader"/>.</summary>
 /// <remarks>
@@ -86,6 +90,9 @@ internal sealed class WalRecordReader(WalPageReader wal)
         var next = new Lsn(kind == XlogSwitch ? (end + wal.Size - 1) / wal.Size * wal.Size : WalPage.Align(end));
         return HasValidChecksum(bytes)
             ? new WalRecord(new Lsn(start), previous, next, kind == XlogSwitch, kind == XlogCheckpointShutdown)
+            {
+                CommittedAt = ReadCommitTime(bytes),
+            }
             : null;
     }
 
@@ -143,6 +150,30 @@ internal sealed class WalRecordReader(WalPageReader wal)
     {
         var start = lsn - (lsn % wal.PageSize);
         return _lastReadPage = _lastReadPage?.Start == start ? _lastReadPage : wal.ReadPage(start);
+    }
+
+    /// <remarks>See <c>xl_xact_commit</c> and <c>xl_xact_prepare</c> in <c>access/xact.h</c>.</remarks>
+    private static DateTimeOffset? ReadCommitTime(ReadOnlySpan<byte> record)
+    {
+        const byte TransactionResourceManager = 1;
+        const int Commit = 0x00,
+            Prepare = 0x10,
+            CommitPrepared = 0x30;
+        const byte OriginHeader = 253,
+            ShortDataHeader = 255;
+        var kind = record[16] & 0x70;
+        if (record[17] != TransactionResourceManager || kind is not (Commit or Prepare or CommitPrepared))
+        {
+            return null;
+        }
+
+        // These records refer to no block. A replication origin and the length of the data precede the data.
+        var data = record[RecordHeaderSize..];
+        data = data[(data[0] == OriginHeader ? 3 : 0)..];
+        data = data[(data[0] == ShortDataHeader ? 2 : 5)..];
+        var microseconds = BinaryPrimitives.ReadInt64LittleEndian(data[(kind == Prepare ? 16 : 0)..]);
+        var postgresEpoch = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        return postgresEpoch + TimeSpan.FromMicroseconds(microseconds);
     }
 
     private static bool HasValidChecksum(ReadOnlySpan<byte> record)

@@ -154,6 +154,11 @@ internal sealed class DataDirectorySteps(
     {
         if (discard.Leader is { } leader)
         {
+            if (await data.SelectProgramsAsync(leader, cancellationToken) is { } problem)
+            {
+                return new JobResult.Failed($"the data directory is kept, because {problem}");
+            }
+
             var facts = await data.CollectDivergenceFactsAsync(leader, cancellationToken);
             if (discard.Reason != DiscardReason.Requested && IsLeaderPrimaryOfCluster(facts, systemIdentifier))
             {

@@ -181,7 +181,7 @@ internal sealed class Cycle(
     {
         settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
         settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
-        settings = MemberSteps.AdjustSettings(settings, loop.Node.State.Dcs.Last, dependencies.Identity.Name);
+        settings = OperationSettings.Apply(settings, loop.Node.State, dependencies.Identity.Name);
         return
             !settings.Tags.NoFailover
             && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null

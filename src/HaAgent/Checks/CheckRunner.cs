@@ -86,7 +86,8 @@ internal sealed class CheckRunner(
             (
                 node.Cluster?.LeaderName,
                 cluster?.ConfigVersion,
-                cluster?.Operations.Last is { IsRunning: false } ended ? ended.StartedAt : default
+                cluster?.Operations.Last is { IsRunning: false } ended ? ended.StartedAt : default,
+                cluster?.Operations.Backups.Last is { IsRunning: false } backup ? backup.StartedAt : default
             ),
             .. (cluster?.Members ?? []).Select(member => $"{member.Name} {member.Role} {member.State}"),
             .. faults.Select(finding => finding.Id),

@@ -12,7 +12,7 @@ namespace HaAgent.Doctor;
 /// <summary>Checks the certificates that the configurations of the agent and of PostgreSQL name.</summary>
 internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider clock)
 {
-    public const string ServerSetting = "ssl_cert_file";
+    private const string ServerSetting = "ssl_cert_file";
 
     /// <summary>PostgreSQL may log the probe, so it is repeated only while the file holds a later date.</summary>
     private DateTimeOffset? _servedExpiry;
@@ -48,6 +48,7 @@ internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider cl
             ) with
             {
                 Detail = file.Problem,
+                IsOfServerCertificate = file.Setting == ServerSetting,
             };
         }
     }

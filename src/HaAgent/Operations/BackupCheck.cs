@@ -76,7 +76,7 @@ internal sealed class BackupCheck(FeatureContext agent)
         };
     }
 
-    private Finding JudgeTest(OperationRecord? record, CheckContext check)
+    private Finding JudgeTest(OperationRecords? record, CheckContext check)
     {
         var command = check.Commands.VerifyBackup();
         var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(agent.Settings.Dynamic) is not null;

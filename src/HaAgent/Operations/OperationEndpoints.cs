@@ -1,9 +1,11 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using HaAgent.Features;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Plans;
+using HaAgent.Operations.Steps;
 using HaAgent.Rest.AccessControl;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
@@ -24,7 +26,16 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         requests.MapPost("/check-operation", CheckAsync).DescribeJson("Run this member's check for an operation", 412);
         routes.MapPost("/list-backups", ListBackupsAsync).DescribeJson("The backups in the repository", 502);
         routes.MapPost("/resume-operation", ResumeAsync).DescribeJson("Continue a restore or an upgrade", 404, 409);
-        routes.MapDelete("/operation", AbortAsync).DescribeJson("Abort the operation", 404, 409);
+        routes.MapDelete("/operation", AbortRunbookAsync).DescribeJson("Abort the operation", 404, 409);
+        routes.MapDelete("/backup", AbortBackupAsync).DescribeJson("Abort the backup or the restore test", 404, 409);
+        routes
+            .MapPost("/approve-operation", ApproveAsync)
+            .WithMetadata(new EndpointInput("{}"))
+            .Describe("Let this member discard data for the operation that another response has returned", 200);
+        routes
+            .MapPost("/operation-output", ReadOutputAsync)
+            .WithMetadata(new EndpointInput("""{"member":"a","id":1}"""))
+            .Describe("The output of a step that this member has executed", 200, 404);
     }
 
     private async Task<HttpReply> StartAsync(HttpRequest request)
@@ -36,30 +47,40 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             : await WriteAsync(request, cluster, operation);
     }
 
-    private async Task<HttpReply> AbortAsync(HttpRequest request)
+    private Task<HttpReply> ApproveAsync(HttpRequest request)
+    {
+        Authorize(request);
+        service.Approve(ReadBody(request, OperationJson.Default.ClusterOperation));
+        return Task.FromResult(HttpReply.Text(200, "Approved"));
+    }
+
+    private Task<HttpReply> ReadOutputAsync(HttpRequest request)
+    {
+        Authorize(request);
+        var text = service.Local.ReadOutput(ReadBody(request, OperationJson.Default.StepOutput).Id);
+        return Task.FromResult(HttpReply.Text(text is null ? 404 : 200, text ?? "The output is not on this member"));
+    }
+
+    private Task<HttpReply> AbortRunbookAsync(HttpRequest request) => AbortAsync(request, OperationSlot.Runbook);
+
+    private Task<HttpReply> AbortBackupAsync(HttpRequest request) => AbortAsync(request, OperationSlot.Backup);
+
+    private async Task<HttpReply> AbortAsync(HttpRequest request, OperationSlot slot)
     {
         var cluster = await AuthorizeAndReadAsync(request);
-        if (cluster.Operations.Last is not { CanAbort: true } operation)
+        if (cluster.Operations.GetLast(slot) is not { CanAbort: true } operation)
         {
             return HttpReply.Text(404, "No operation is running or has failed");
         }
 
-        var aborted = OperationTransitions.Abort(cluster, operation);
-        return await WriteAsync(request, cluster, aborted with { Origin = request.GetOrigin() });
+        return await WriteAsync(request, cluster, OperationTransitions.Abort(cluster, operation));
     }
 
     private async Task<HttpReply> ResumeAsync(HttpRequest request)
     {
         var cluster = await AuthorizeAndReadAsync(request);
         return cluster.Operations.Last is { CanContinue: true } operation
-            ? await WriteAsync(
-                request,
-                cluster,
-                OperationTransitions.Continue(operation) with
-                {
-                    Origin = request.GetOrigin(),
-                }
-            )
+            ? await WriteAsync(request, cluster, OperationTransitions.Continue(operation))
             : HttpReply.Text(404, "No operation can be continued");
     }
 
@@ -73,8 +94,11 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             return HttpReply.Text(412, PrintableText.Escape(refusal));
         }
 
-        var check = plan.GetSteps().FirstOrDefault(step => step.IsCheck && step.Member == agent.Identity.Name.Value);
-        var outcome = await service.CheckAsync(operation with { Current = check }, request.GetStoppingToken());
+        var check = plan.GetSteps()
+            .FirstOrDefault(step => StepType.Of(step).IsCheck && step.Member == agent.Identity.Name.Value);
+        var outcome = check is null
+            ? null
+            : await service.CheckAsync(cluster, operation, check, request.GetStoppingToken());
         return HttpReply.Json(
             200,
             JsonSerializer.SerializeToUtf8Bytes(outcome ?? new(), OperationJson.Default.StepOutcome)
@@ -98,7 +122,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         }
     }
 
-    private async Task<ClusterState> AuthorizeAndReadAsync(HttpRequest request)
+    private static void Authorize(HttpRequest request)
     {
         if (!AccessRules.For(request).GetConfigAccess(request, isAuthorized: true).CanChangeCommands)
         {
@@ -107,22 +131,35 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
                 "An unprotected API accepts operations only from loopback. Set restapi.authentication"
             );
         }
+    }
 
-        return await service.Runner.ReadAsync(request.GetStoppingToken())
+    private static T ReadBody<T>(HttpRequest request, JsonTypeInfo<T> type)
+        where T : class =>
+        JsonInput.Deserialize(RequestBody.Parse(request).GetRawText(), type)
+        ?? throw new RequestRefusedException(400, "Invalid request body: see docs/operate/runbooks.md#rest-api");
+
+    private async Task<ClusterState> AuthorizeAndReadAsync(HttpRequest request)
+    {
+        Authorize(request);
+        return await service.Runners[OperationSlot.Runbook].ReadAsync(request.GetStoppingToken())
             ?? throw new RequestRefusedException(503, "DCS is not accessible");
     }
 
-    private ClusterOperation Parse(HttpRequest request, ClusterState cluster)
-    {
-        var body = JsonInput.Deserialize(
-            RequestBody.Parse(request).GetRawText(),
-            OperationJson.Default.OperationRequest
-        ) ?? throw new RequestRefusedException(400, "Invalid request body: see docs/operate/runbooks.md#rest-api");
-        return OperationTransitions.Start(cluster, body, agent.Clock.GetUtcNow()) with { Origin = request.GetOrigin() };
-    }
+    private ClusterOperation Parse(HttpRequest request, ClusterState cluster) =>
+        OperationTransitions.Start(
+            cluster,
+            ReadBody(request, OperationJson.Default.OperationRequest),
+            agent.Clock.GetUtcNow()
+        );
 
-    private async Task<HttpReply> WriteAsync(HttpRequest request, ClusterState cluster, ClusterOperation operation) =>
-        await service.Runner.WriteAsync(cluster, operation, request.GetStoppingToken()) switch
+    private async Task<HttpReply> WriteAsync(HttpRequest request, ClusterState cluster, ClusterOperation operation)
+    {
+        operation = operation with
+        {
+            Origin = request.GetOrigin(),
+            IsAfterDcsRollback = agent.Status.Latest?.IsDcsRolledBack == true,
+        };
+        return await service.Runners[operation.Slot].WriteAsync(cluster, operation, request.GetStoppingToken()) switch
         {
             WriteOutcome.Written => HttpReply.Json(
                 200,
@@ -131,4 +168,5 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             WriteOutcome.Conflict => HttpReply.Text(409, "The operation has changed in the meantime. Try again"),
             _ => HttpReply.Text(503, "The DCS did not confirm the change. Run haagentctl operation status"),
         };
+    }
 }

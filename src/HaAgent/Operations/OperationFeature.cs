@@ -3,6 +3,7 @@ using HaAgent.Features;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Operations;
+using HaAgent.Postgres.Settings;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Metrics;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,16 +1,19 @@
 using HaAgent.Checks;
+using HaAgent.Configuration.Options;
 using HaAgent.Diagnostics.Events;
-using HaAgent.Doctor;
 using HaAgent.Features;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Operations.Execution;
 using HaAgent.Operations.Plans;
+using HaAgent.Operations.Steps;
 using HaAgent.Postgres.Operations;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest.PeerClient;
-using HaAgent.Runtime.Operations;
+using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Hosting;
@@ -19,55 +22,114 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Operations;
 
 /// <summary>Runs this member's part of the operations on the thread pool, and records their events.</summary>
-internal sealed partial class OperationService : BackgroundService
+internal sealed partial class OperationService : BackgroundService, IOperationHost
 {
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromSeconds(15);
 
     private readonly FeatureContext _agent;
-    private readonly MemberSteps _steps;
     private readonly CheckRunner _checks;
     private readonly LocalMember _member;
     private readonly BackupSchedule _schedule = new();
     private readonly ILogger _logger;
-    private readonly HttpPeerClient _peers;
 
     /// <summary>Keeps a dry run and the cleanup from using the same scratch directory at once.</summary>
     private readonly SemaphoreSlim _scratch = new(1);
-    private volatile TaskCompletionSource _wake = new();
+    private string? _lastCleanUpError;
 
     public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks, HttpPeerClient peers)
     {
-        _peers = peers;
+        (_agent, _checks, Peers, Options) = (agent, checks, peers, agent.Options);
         _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
-        (_agent, _checks, Options) = (agent, checks, agent.Options);
-        _steps = new MemberSteps(_member, agent.Postgres.Restarts);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
-        Runner = new OperationRunner(agent.Identity.Name, agent.Dcs, ExecuteStepAsync, CleanUpAsync, agent.Clock);
-        Runner.Written += Report;
-        agent.Status.Published += OnPublished;
+        Runners = Enum.GetValues<OperationSlot>()
+            .ToDictionary(slot => slot, slot => new OperationRunner(slot, _member, this));
+        foreach (var runner in Runners.Values)
+        {
+            runner.Written += Report;
+        }
     }
 
-    public OperationRunner Runner { get; }
+    public IReadOnlyDictionary<OperationSlot, OperationRunner> Runners { get; }
+
+    public IPeers Peers { get; }
 
     /// <summary>The local configuration as of the last reload.</summary>
     public AgentOptions Options { get; set; }
 
     public BackupTool Backups => _agent.Postgres.GetBackupTool(Options.Local.Root);
 
-    private LocalCutovers Cutovers => _agent.Postgres.GetCutovers(Options.Local.Root);
+    public LocalOperations Local => _agent.Postgres.GetOperations(Options.Local.Root);
 
-    /// <summary>Executes the current step, which must be a check, for a dry run.</summary>
-    public async Task<StepOutcome?> CheckAsync(ClusterOperation operation, CancellationToken cancellationToken)
+    private bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
+
+    public IStepTools OpenTools(ClusterOperation operation) => Local.OpenTools(operation);
+
+    public bool IsApproved(ClusterOperation operation) => TrustsDcs || Local.IsApproved(operation);
+
+    /// <inheritdoc cref="LocalOperations.Approve"/>
+    public void Approve(ClusterOperation operation)
+    {
+        if (!TrustsDcs)
+        {
+            Local.Approve(operation);
+        }
+    }
+
+    /// <summary>Executes a check for a dry run.</summary>
+    public async Task<StepOutcome?> CheckAsync(
+        ClusterState cluster,
+        ClusterOperation operation,
+        OperationStep check,
+        CancellationToken cancellationToken
+    )
     {
         await _scratch.WaitAsync(cancellationToken);
         try
         {
             // No real operation has this number.
-            return await Task.Run(() => Runner.ExecuteAsync(operation with { Generation = 1 }, cancellationToken));
+            var trial = operation with { Generation = 1 };
+            return await Task.Run(() =>
+                Runners[trial.Slot].ExecuteAsync(cluster.Operations, trial, StepType.Of(check), cancellationToken)
+            );
         }
         finally
         {
             _scratch.Release();
+        }
+    }
+
+    public async Task CheckStartAsync()
+    {
+        if (Array.Find(await _checks.RunAllAsync(), PreventsStart) is { } problem)
+        {
+            throw new StepFailedException(
+                $"{problem.Cause} [{problem.Id}]. {problem.Advice?.TrimEnd('.')}",
+                problem.Detail
+            );
+        }
+    }
+
+    public async Task<bool> CleanUpAsync(OperationSlot slot, OperationRecords records)
+    {
+        try
+        {
+            Local.RevokeEndedApproval(slot, records.GetLast(slot));
+            if (slot == OperationSlot.Runbook)
+            {
+                return await CleanUpCutoversAsync(records);
+            }
+
+            await Backups.RestoreTest.CleanUpAsync();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StepFailedException)
+        {
+            if (Interlocked.Exchange(ref _lastCleanUpError, e.Message) != e.Message)
+            {
+                LogCleanUpFailure(_logger, e.Message);
+            }
+
+            return false;
         }
     }
 
@@ -77,23 +139,30 @@ internal sealed partial class OperationService : BackgroundService
         base.Dispose();
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Task.WhenAll(Runners.Keys.Select(slot => RunAsync(slot, stoppingToken)));
+
+    private async Task RunAsync(OperationSlot slot, CancellationToken stoppingToken)
     {
-        // The next restore test reports a failure of this cleanup.
-        await Task.Run(() => Backups.RestoreTest.CleanUpAsync(), stoppingToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var wake = new TaskCompletionSource();
+        _agent.Status.Published += status =>
+        {
+            if (status.Cluster is { } cluster && Runners[slot].HasWork(cluster))
+            {
+                Volatile.Read(ref wake).TrySetResult();
+            }
+        };
         while (!stoppingToken.IsCancellationRequested)
         {
             try
             {
-                _wake = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                await _wake
-                    .Task.WaitAsync(ScheduleInterval, _agent.Clock, stoppingToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Volatile.Write(ref wake, new(TaskCreationOptions.RunContinuationsAsynchronously));
                 if (_agent.Status.Latest is { Cluster: { } cluster } status)
                 {
-                    await StartScheduledAsync(cluster, stoppingToken);
-                    await Runner.RunAsync(cluster, status.IsDcsRolledBack, stoppingToken);
+                    await (
+                        slot == OperationSlot.Backup ? StartScheduledAsync(cluster, stoppingToken) : Task.CompletedTask
+                    );
+                    await Runners[slot].RunAsync(cluster, status.IsDcsRolledBack, stoppingToken);
                 }
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
@@ -104,109 +173,55 @@ internal sealed partial class OperationService : BackgroundService
             {
                 LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
             }
+
+            await wake
+                .Task.WaitAsync(ScheduleInterval, _agent.Clock, stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task CleanUpAsync(ClusterOperation? last)
+    private async Task<bool> CleanUpCutoversAsync(OperationRecords records)
     {
         await _scratch.WaitAsync();
         try
         {
-            await Cutovers.CleanUpAsync(last);
-            _agent.Postgres.RequestProbe();
+            return await Local.CleanUpAsync(records);
         }
         finally
         {
             _scratch.Release();
+            _agent.Postgres.RequestProbe();
         }
     }
 
     private async Task StartScheduledAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
+        var settings = _agent.Settings.Current;
+        var mayStart =
+            !settings.IsArchivingSuspended
+            && _member is { IsLeader: true, Status: { IsPaused: false, IsDcsRolledBack: false } };
         var due = _schedule.FindDue(cluster, _agent.Settings.Dynamic, _agent.Clock.GetUtcNow());
         if (
-            due is not null
-            && !_agent.Settings.Current.IsArchivingSuspended
-            && _member is { IsLeader: true, Status: { IsPaused: false, IsDcsRolledBack: false } }
-            && OperationPlan.For(cluster, due).FindRefusal(_agent.Settings.Current) is null
+            due?.Schedule is not { } run
+            || !mayStart
+            || OperationPlan.For(cluster, due).FindRefusal(settings) is not null
         )
         {
-            await Runner.WriteAsync(cluster, due, cancellationToken);
+            return;
         }
-    }
 
-    private async Task<StepOutcome?> ExecuteStepAsync(ClusterOperation operation, CancellationToken cancellationToken)
-    {
-        var restorePoint = $"haagent_verify_{operation.StartedAt.ToUnixTimeMilliseconds()}";
-        switch (operation.Current?.Action)
+        if (await Runners[due.Slot].WriteAsync(cluster, due, cancellationToken) == WriteOutcome.Written)
         {
-            case StepAction.CheckRestart:
-                var outcome = await _steps.ExecuteAsync(operation, cancellationToken);
-                return Array.Find(await _checks.RunAllAsync(), PreventsStart) is { } problem
-                    ? new($"{problem.Cause} [{problem.Id}]. {problem.Advice?.TrimEnd('.')}", problem.Detail)
-                    : outcome;
-            case StepAction.CheckRepository when operation.Request.Kind == OperationKind.Verify:
-                await Backups.RestoreTest.CheckAsync(cancellationToken);
-                return new();
-            case StepAction.CheckRepository:
-                await Backups.CheckAsync(cancellationToken);
-                return new();
-            case StepAction.Backup:
-                // Until such WAL is archived, pg_wal has symbolic links to it, which pgBackRest refuses.
-                await _member.WaitAsync(
-                    "WAL from before the promotion is not archived",
-                    status => status.Postgres.UnarchivedWalFiles == 0,
-                    cancellationToken
-                );
-                return await _member.RunAsPrimaryAsync(
-                    () =>
-                        Backups.CreateAsync(operation.Request.Type, mayExpire: !operation.IsCutover, cancellationToken),
-                    cancellationToken
-                );
-            case StepAction.ArchiveWal:
-                return await _member.RunAsPrimaryAsync(
-                    () => Backups.RestoreTest.ArchiveWalAsync(restorePoint, cancellationToken),
-                    cancellationToken
-                );
-            case StepAction.Verify:
-                // The test follows this member's timeline.
-                await _member.CatchUpAsync(operation, cancellationToken);
-                await Backups.RestoreTest.RunAsync(restorePoint, cancellationToken);
-                return new();
-            case StepAction.DiscardOld:
-                await Cutovers.DiscardOldAsync();
-                return new();
-            case not null when operation.IsCutover:
-                var steps = new CutoverSteps(
-                    operation,
-                    _member,
-                    Cutovers.Open(operation),
-                    _agent.Dcs,
-                    _peers,
-                    _agent.Clock
-                );
-                return await steps.ExecuteAsync(cancellationToken);
-            default:
-                return await _steps.ExecuteAsync(operation, cancellationToken);
+            _schedule.RecordStart(run);
+            Approve(due);
         }
     }
 
     private static bool PreventsStart(Finding finding)
     {
-        var isOfServerCertificate =
-            finding.Kind == FindingCatalog.CertificateNotLoaded
-            && finding.Cause.StartsWith(CertificateChecks.ServerSetting, StringComparison.Ordinal);
         var isOfSettings =
             finding.Kind == FindingCatalog.LibraryMissing || finding.Kind == FindingCatalog.ConfigFileError;
-        return (isOfServerCertificate || isOfSettings) && !finding.IsSilenced;
-    }
-
-    private void OnPublished(NodeStatus status)
-    {
-        if (status.Cluster is { } cluster && Runner.HasWork(cluster))
-        {
-            _wake.TrySetResult();
-        }
+        return (finding.IsOfServerCertificate || isOfSettings) && !finding.IsSilenced;
     }
 
     private void Report(ClusterOperation operation)
@@ -222,11 +237,6 @@ internal sealed partial class OperationService : BackgroundService
             operation is { Failure: not null, IsAborted: false }
         );
         LogProgress(_logger, hasFailed ? LogLevel.Error : LogLevel.Information, message);
-        if (operation.Failure?.Detail is { } detail)
-        {
-            LogProgress(_logger, LogLevel.Error, detail);
-        }
-
         var entry = new ClusterEvent
         {
             Id = EventIdentity.Create(_agent.Identity.Name, now.UtcTicks, message),
@@ -245,4 +255,11 @@ internal sealed partial class OperationService : BackgroundService
 
     [LoggerMessage(EventId = 7801, Level = LogLevel.Error, Message = "The operation could not be advanced")]
     private static partial void LogInternalError(ILogger logger, Exception exception);
+
+    [LoggerMessage(
+        EventId = 7802,
+        Level = LogLevel.Warning,
+        Message = "The files of an ended operation cannot be cleaned up: {Error}"
+    )]
+    private static partial void LogCleanUpFailure(ILogger logger, string error);
 }

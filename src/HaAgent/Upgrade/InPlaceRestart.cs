@@ -6,6 +6,7 @@ using HaAgent.Linux;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Operations;
 using HaAgent.Platform;
 using HaAgent.Postgres.Processes;
 using HaAgent.Runtime.Status;
@@ -63,7 +64,11 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
             return;
         }
 
-        if ((hasUnfinishedCallbacks ? "a callback is running" : AgentRestartCheck.FindObstacle(status)) is { } obstacle)
+        var obstacle = hasUnfinishedCallbacks
+            ? "a callback is running"
+            : AgentRestartCheck.FindObstacle(status)
+                ?? OperationRunner.FindRestartObstacle(status.Cluster!.Operations, status.Name);
+        if (obstacle is not null)
         {
             Postpone(obstacle);
             return;

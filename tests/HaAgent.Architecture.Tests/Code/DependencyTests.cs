@@ -16,7 +16,7 @@ public class DependencyTests
         ["HaAgent.Core"] = ["HaAgent.Model"],
         ["HaAgent.Diagnostics"] = ["HaAgent.Core"],
         ["HaAgent.Runtime"] = ["HaAgent.Diagnostics"],
-        ["HaAgent.Operations"] = ["HaAgent.Diagnostics"],
+        ["HaAgent.Operations"] = ["HaAgent.Runtime"],
         ["HaAgent.Linux"] = [],
         ["HaAgent.Configuration"] = ["HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
         ["HaAgent.Net"] = ["HaAgent.Linux", "HaAgent.Model"],

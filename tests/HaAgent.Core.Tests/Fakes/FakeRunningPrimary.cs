@@ -168,4 +168,7 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
         throw Unexpected();
 
     private static NotSupportedException Unexpected() => new("The fake primary does not support this method.");
+
+    public Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(null);
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Operations;
 
 namespace HaAgent.Core.Tests.Operations;
@@ -16,7 +17,7 @@ public class BackupScheduleTests
         Assert.Null(schedule.FindDue(ClusterState.Empty, config, Noon));
 
         var run = schedule.FindDue(ClusterState.Empty, config, Noon.AddHours(14))!.Schedule!;
-        var cluster = new ClusterState { Operations = new OperationRecord(Drained: [], [run]) };
+        var cluster = new ClusterState { Operations = OperationRecords.None with { Backups = new([run]) } };
 
         Assert.Null(schedule.FindDue(cluster, config, Noon.AddHours(14)));
         Assert.Null(new BackupSchedule().FindDue(cluster, config, Noon.AddHours(37)));
@@ -24,20 +25,27 @@ public class BackupScheduleTests
         Assert.Null(schedule.FindDue(cluster, Configure("0 3 * * *"), Noon.AddDays(2)));
     }
 
-    [Theory]
-    [InlineData(OperationState.Failed, 37, false)]
-    [InlineData(OperationState.Failed, 38, true)]
-    [InlineData(OperationState.Aborted, 14, true)]
-    public void WaitsOneDay_WhenAFailedCutoverCanBeResumed(OperationState state, int hours, bool isDue)
+    [Fact]
+    public void IgnoresARecordThatDeniesItsOwnLastRun()
     {
-        FinishedStep[] finished = [new(new(StepAction.Commit, "a"), new())];
-        var upgrade = new ClusterOperation(new(OperationKind.Upgrade), Noon, ["a"], finished) { State = state };
-        var cluster = new ClusterState { Operations = OperationRecord.None with { Last = upgrade } };
         var (schedule, config) = (new BackupSchedule(), Configure("0 2 * * *"));
-        Assert.Null(schedule.FindDue(cluster, config, Noon));
+        schedule.FindDue(ClusterState.Empty, config, Noon);
+        var run = schedule.FindDue(ClusterState.Empty, config, Noon.AddHours(14))!.Schedule!;
+        schedule.RecordStart(run);
+        var forged = new ClusterState
+        {
+            Operations = OperationRecords.None with { Backups = new([run with { At = Noon }]) },
+        };
 
-        Assert.Equal(isDue, schedule.FindDue(cluster, config, Noon.AddHours(hours)) is not null);
+        Assert.Null(schedule.FindDue(forged, config, Noon.AddHours(15)));
     }
+
+    [Fact]
+    public void IsACommandSetting() =>
+        Assert.Equal(
+            "haagent.backup_schedule",
+            CommandSetting.FormatPaths(CommandSettings.FindChanged([], Configure("* * * * *")))
+        );
 
     private static JsonObject Configure(string expression) =>
         new() { ["haagent"] = new JsonObject { ["backup_schedule"] = new JsonObject { ["full"] = expression } } };

@@ -54,7 +54,7 @@ public class CutoverFindingTests
                 c with
                 {
                     Members = c.Members.RemoveAll(member => member.Name != c.LeaderName),
-                    Operations = OperationRecord.None with { Last = operation },
+                    Operations = OperationRecords.None with { Runbook = new(operation) },
                 }
             );
     }

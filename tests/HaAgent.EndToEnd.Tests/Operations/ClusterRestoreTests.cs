@@ -30,7 +30,8 @@ public class ClusterRestoreTests : OperationsTestBase
 
         await RunAsync($"restore --force --inspect --to-time '{time}'", expected: "psql -h");
         await leader.QueryAsync("INSERT INTO t VALUES (3)");
-        await RunAsync("backup create --force", exitCode: 1, "waits for haagentctl operation resume");
+        await RunAsync("backup create --force --type incr");
+        await RunAsync("rollout --force", exitCode: 1, "waits for haagentctl operation resume");
         await RunAsync("operation resume --force");
 
         await AssertEverywhereAsync(Rows, "1,2");

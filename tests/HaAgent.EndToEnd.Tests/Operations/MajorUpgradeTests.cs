@@ -62,6 +62,11 @@ public class MajorUpgradeTests : OperationsTestBase
             ("CREATE EXTENSION adminpack", "DROP EXTENSION adminpack", "lacks the extension adminpack"),
             ("ALTER SYSTEM SET vacuum_defer_cleanup_age = 1", "ALTER SYSTEM RESET ALL", "vacuum_defer_cleanup_age"),
             ("CREATE TABLE t (handler regproc)", "DROP TABLE t", "public.t.handler"),
+            (
+                "CREATE VIEW v AS SELECT checkpoints_timed FROM pg_stat_bgwriter",
+                "DROP VIEW v",
+                "checkpoints_timed does not exist"
+            ),
             ("SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')::text", "SELECT 1", "--allow-slot-loss"),
         ];
         await RunAsync("upgrade --to 13 --force", exitCode: 1, "choose a higher one");
@@ -151,13 +156,15 @@ public class MajorUpgradeTests : OperationsTestBase
         Cluster["b"].Start();
         await TestCluster.WaitForCyclesAsync(Cluster["b"], 2, LongTimeout);
 
-        await RunAsync("operation abort --force", expected: "Any commits on the new version are lost");
+        await RunAsync("operation abort --force", expected: "Any commits on the new data are lost");
         await upgrade;
         Directory.Delete(lost.DataDirectory, recursive: true);
         lost.Start();
 
         await AssertEverywhereAsync("SELECT count(*) FROM t", "100");
-        Assert.Empty(FindFiles("*haagent-work"));
+        await Eventually.HoldsAsync("the old files are deleted", LongTimeout, () =>
+            !Directory.Exists(lost.DataDirectory + ".haagent-work")
+        );
     }
 
     private static Task<TimeSpan> WaitForPgUpgradeAsync(TestNode node) =>

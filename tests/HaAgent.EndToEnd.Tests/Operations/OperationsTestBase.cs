@@ -39,6 +39,14 @@ public abstract class OperationsTestBase : ClusterTestBase, IAsyncLifetime
     /// <param name="action">The name of the step in the DCS.</param>
     protected async Task<TestNode> KillExecutorAsync(string action, bool killsHost)
     {
+        var node = await WaitForStepAsync(action);
+        await KillAsync(node, killsHost);
+        return node;
+    }
+
+    /// <summary>Waits until a step has begun, and returns the member that executes it.</summary>
+    protected async Task<TestNode> WaitForStepAsync(string action)
+    {
         var name = await Eventually.FindAsync($"{action} has begun", LongTimeout * 3, async () =>
         {
             var operation = JsonNode
@@ -49,7 +57,6 @@ public abstract class OperationsTestBase : ClusterTestBase, IAsyncLifetime
                 .Append(operation?["current"]);
             return (string?)steps.FirstOrDefault(step => (string?)step?["action"] == action)?["member"];
         });
-        await KillAsync(Cluster[name], killsHost);
         return Cluster[name];
     }
 
@@ -71,4 +78,14 @@ public abstract class OperationsTestBase : ClusterTestBase, IAsyncLifetime
         Cluster.Nodes.SelectMany(node =>
             Directory.GetFileSystemEntries(node.RootDirectory, pattern, SearchOption.AllDirectories)
         );
+
+    protected static JsonObject Json(string text) => JsonNode.Parse(text)!.AsObject();
+
+    /// <summary>Changes a local setting of a running member.</summary>
+    protected async Task ReconfigureAsync(TestNode node, string setting, string value)
+    {
+        node.WriteConfiguration(node.Configuration.WithSetting(setting, value));
+        await RunAsync($"reload {Cluster.Scope} {node.Name} --force");
+        await TestCluster.WaitForCyclesAsync(node, 2, LongTimeout);
+    }
 }

@@ -24,10 +24,10 @@ public class PointInTimeRestoreTests
         {
             State = OperationState.Running,
         };
-        var restore = new LocalCutovers(context, settings).Open(operation);
+        var restore = new LocalOperations(context, settings).OpenTools(operation).Cutover;
 
         var error = await Assert.ThrowsAsync<StepFailedException>(() =>
-            restore.ExecuteAsync(StepAction.CheckTarget, ClusterState.Empty, TestContext.Current.CancellationToken)
+            restore.CheckAsync(ClusterState.Empty, TestContext.Current.CancellationToken)
         );
 
         Assert.Contains("add --inspect", error.Message, StringComparison.Ordinal);

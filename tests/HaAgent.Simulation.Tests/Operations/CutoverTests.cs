@@ -1,4 +1,6 @@
 using HaAgent.Model.Operations;
+using HaAgent.Operations;
+using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Tests.Operations;
 
@@ -92,5 +94,72 @@ public class CutoverTests
 
         replica.Faults.CannotStart = false;
         run.Finish(OperationState.Succeeded);
+    }
+
+    [Fact]
+    public void RestoreCutsOver_WhileAnotherMemberIsDown()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Restore);
+        var executor = run.RunTo(StepAction.Recover);
+        var lost = run.Cluster.Nodes.Single(node => node != executor && node != run.Cluster.LeaderNode);
+        run.PowerOff(lost);
+
+        run.RunUntil(() => run.Operation.HasFinished(StepAction.BackUpNewData));
+        run.RunUntil(() => run.Operation.HasFinished(StepAction.CheckResult));
+        run.RunUntil(() => !run.Operation.IsOpen);
+
+        Assert.Matches($"has replaced the data, but is incomplete: {lost} is not running", run.Operation.Describe());
+        run.Cluster.PowerOn(lost);
+        run.Resume();
+        run.Finish(OperationState.Succeeded);
+    }
+
+    [Fact]
+    public void RestoreKeepsItsCopy_WhileItsOwnMemberIsDown()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Restore);
+        var executor = run.RunTo(StepAction.Inspect);
+        run.PowerOff(executor);
+        var until = run.Cluster.World.Time.Now + TimeSpan.FromMinutes(1);
+        run.RunUntil(() => run.Cluster.World.Time.Now > until, request: _ => null);
+        run.RunUntil(() => run.Operation.State == OperationState.Failed);
+
+        run.Cluster.PowerOn(executor);
+        run.RunFor(20);
+        run.Resume();
+
+        run.Finish(OperationState.Succeeded);
+        Assert.Single(run.Operation.Finished, finished => finished.Step.Action == StepAction.Recover);
+    }
+
+    [Fact]
+    public void ReplicasStop_BeforeTheKeysAreSwitched()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Upgrade);
+        run.RunUntil(() => run.Operation.IsCommitted || !run.Operation.IsOpen);
+
+        Assert.True(run.Operation.IsCommitted);
+        Assert.DoesNotContain(run.Cluster.Nodes, node => node.Server.IsWritable);
+    }
+
+    [Fact]
+    public void ExecutorPostponesItsRestart_DuringARecoveryAndDuringTheHold()
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(OperationKind.Restore);
+
+        Assert.Equal([run.RunTo(StepAction.Recover)], FindBusyNodes());
+        run.RunTo(StepAction.Inspect);
+        Assert.Empty(FindBusyNodes());
+        run.RunTo(StepAction.EndRecovery);
+        Assert.Equal(run.Cluster.Nodes, FindBusyNodes());
+
+        IEnumerable<SimNode> FindBusyNodes() =>
+            run.Cluster.Nodes.Where(node =>
+                OperationRunner.FindRestartObstacle(run.Cluster.Operations, new(node.Name)) is not null
+            );
     }
 }

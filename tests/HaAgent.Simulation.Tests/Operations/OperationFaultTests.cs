@@ -7,12 +7,12 @@ using static HaAgent.Model.Operations.OperationState;
 namespace HaAgent.Simulation.Tests.Operations;
 
 /// <summary>
-/// Injects faults in each step of the operations, on etcd and Consul, with and without synchronous mode.
+/// Injects faults in each step of the operations, on each DCS, with and without synchronous mode.
 /// </summary>
 [Trait("Tier", "Slow")]
 public class OperationFaultTests
 {
-    private const int Configurations = 4;
+    private const int Configurations = 8;
     private static readonly double[] Offsets = [0, 0.015, 0.25, 0.9, 2];
 
     public enum Fault
@@ -27,7 +27,7 @@ public class OperationFaultTests
 
     public static TheoryData<OperationKind> Cutovers => [Restore, Upgrade];
 
-    public static TheoryData<Fault> Faults => [.. Enum.GetValues<Fault>()];
+    public static MatrixTheoryData<OperationKind, double> CutoverDelays => new([Restore, Upgrade], [0, 0.25, 10]);
 
     public static MatrixTheoryData<OperationKind, Fault> CutoverFaults =>
         new([Restore, Upgrade], Enum.GetValues<Fault>());
@@ -93,12 +93,12 @@ public class OperationFaultTests
         );
 
     [Theory]
-    [MemberData(nameof(Faults))]
-    public void UpgradeRollsBack_WhenTheNewPrimaryCannotStart(Fault fault) =>
+    [MemberData(nameof(CutoverFaults))]
+    public void CutoverRollsBack_WhenTheNewPrimaryCannotStart(OperationKind kind, Fault fault) =>
         AtEachStep(
             run =>
             {
-                run.Start(Upgrade);
+                run.Start(kind);
                 var primary = run.RunTo(StepAction.Commit).Server;
                 primary.Changed += () => primary.Faults.CannotStart = primary.Directory.Branch?.Generation > 0;
                 run.RunTo(StepAction.Revert);
@@ -178,7 +178,7 @@ public class OperationFaultTests
             var absent = run.Cluster.Nodes.First(node => node != primary && node != run.Cluster.LeaderNode);
             var others = run.Cluster.Nodes.Except([absent]).ToList();
             run.PowerOff(absent);
-            run.RunUntil(() => run.Operation.HasFinished(StepAction.Backup));
+            run.RunUntil(() => run.Operation.HasFinished(StepAction.BackUpNewData));
             run.RunUntil(() => !run.Operation.IsOpen);
             others.ForEach(run.PowerOff);
             run.Cluster.PowerOn(absent);
@@ -194,13 +194,11 @@ public class OperationFaultTests
         });
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(0.25)]
-    [InlineData(10)]
-    public void UpgradeReturnsToTheReplicas_WhenAbortedWithoutItsPrimary(double seconds) =>
+    [MemberData(nameof(CutoverDelays))]
+    public void CutoverReturnsToTheReplicas_WhenAbortedWithoutItsPrimary(OperationKind kind, double seconds) =>
         InEachConfiguration(run =>
         {
-            run.Start(Upgrade);
+            run.Start(kind);
             var primary = run.RunTo(StepAction.StartPrimary);
             var lossAt = run.Cluster.World.Time.Now + TimeSpan.FromSeconds(seconds);
             run.RunUntil(() =>
@@ -212,10 +210,16 @@ public class OperationFaultTests
             run.Abort();
             run.RunUntil(() => run.Cluster.LeaderNode is { Server.IsWritable: true });
 
-            // The operator has accepted the loss of asynchronous commits, and replaces the host.
-            run.Commits.RemoveAll(ack => !run.IsSynchronous && ack.Branch.Generation > 0);
-            primary.LoseDirectory();
+            // The operator has accepted the loss of the commits that only the new primary has.
+            run.Commits.RemoveAll(ack => ack is { Branch.Generation: > 0, StandbyConfirmations: 0 });
             run.Cluster.PowerOn(primary);
+            run.RunFor(30);
+            if (primary.Server.Directory.Branch!.Generation > 0)
+            {
+                Assert.Equal((ReasonId.GenerationMissed, false), (primary.LastReason, primary.Server.HasProcesses));
+                run.Reinitialize(primary);
+            }
+
             run.Finish(RolledBack);
         });
 

@@ -15,9 +15,10 @@ internal sealed class SimulatedOperation
     private readonly InvariantMonitor _monitor;
     private readonly List<(SimNode Node, TimeSpan At)> _powerLosses = [];
     private CommitAck? _target;
+    private OperationSlot _slot;
 
-    /// <param name="seed">Its two lowest bits choose the replication mode and the DCS.</param>
-    public SimulatedOperation(int seed)
+    /// <param name="seed">Its three lowest bits choose the replication mode and the DCS.</param>
+    public SimulatedOperation(int seed, SimBackend? backend = null)
     {
         IsSynchronous = seed % 2 == 0;
         Cluster = new(
@@ -25,7 +26,7 @@ internal sealed class SimulatedOperation
             new()
             {
                 SyncMode = IsSynchronous ? "on" : "off",
-                Backend = seed % 4 >= 2 ? SimBackend.Consul : SimBackend.Etcd,
+                Backend = backend ?? Enum.GetValues<SimBackend>()[seed / 2 % 4],
             }
         );
         Cluster.Postgres.CommitAcknowledged += Commits.Add;
@@ -50,7 +51,7 @@ internal sealed class SimulatedOperation
     public bool IsSynchronous { get; }
     public List<CommitAck> Commits { get; } = [];
 
-    public ClusterOperation Operation => Cluster.Operations.Last!;
+    public ClusterOperation Operation => Cluster.Operations.GetLast(_slot)!;
 
     public SimNode Executor => Cluster.Find(Operation.Current!.Member)!;
 
@@ -63,9 +64,10 @@ internal sealed class SimulatedOperation
         {
             Target = new(Lsn: _target?.Lsn.Value),
         };
-        var previous = Cluster.Operations;
+        _slot = kind is OperationKind.Backup or OperationKind.Verify ? OperationSlot.Backup : OperationSlot.Runbook;
+        var previous = Operation;
         Write(cluster => OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow));
-        RunUntil(() => Cluster.Operations != previous);
+        RunUntil(() => !ReferenceEquals(Operation, previous));
     }
 
     /// <returns>The member that executes the step.</returns>
@@ -185,6 +187,6 @@ internal sealed class SimulatedOperation
         RunUntil(() => Cluster.IsHealthy);
     }
 
-    private void Write(Func<ClusterState, ClusterOperation?> change) =>
+    public void Write(Func<ClusterState, ClusterOperation?> change) =>
         Cluster.Nodes.FirstOrDefault(node => node.Agent is not null)?.Agent!.WriteOperation(change);
 }

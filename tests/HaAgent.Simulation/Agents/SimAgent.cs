@@ -16,8 +16,8 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Operations;
+using HaAgent.Operations.Execution;
 using HaAgent.Runtime.Loop;
-using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Consul;
@@ -81,7 +81,7 @@ internal sealed class SimAgent
     private readonly SimClock _clock;
     private readonly IPostgresServer _postgres;
     private HaLoop? _loop;
-    private OperationRunner? _operations;
+    private Dictionary<OperationSlot, OperationRunner> _operations = [];
     private IDcs? _dcs;
     private NodeState? _lastState;
 
@@ -149,7 +149,9 @@ internal sealed class SimAgent
             return;
         }
 
-        _loopContext.Start(() => _ = _operations!.WriteAsync(cluster, operation, CancellationToken.None));
+        _loopContext.Start(() =>
+            _ = _operations[operation.Slot].WriteAsync(cluster, operation, CancellationToken.None)
+        );
     }
 
     public void RequestShutdown() =>
@@ -321,58 +323,38 @@ internal sealed class SimAgent
             }
         );
         _loop.EventApplied += OnEventApplied;
-        _operations = CreateOperationRunner(_dcs, peers, settings);
+        var dcs = _dcs;
+        _operations = Enum.GetValues<OperationSlot>()
+            .ToDictionary(slot => slot, slot => CreateOperationRunner(slot, dcs, peers, settings));
         _ = RunLoopAsync(_loop);
     }
 
-    private OperationRunner CreateOperationRunner(IDcs dcs, SimPeers peers, SimSettings settings)
+    private OperationRunner CreateOperationRunner(OperationSlot slot, IDcs dcs, SimPeers peers, SimSettings settings)
     {
         var member = new LocalMember(StatusCache, Requests, _postgres, dcs, settings, _clock);
-        var steps = new MemberSteps(member, new SimRestarts(_postgres, _environment.GetOutdatedPid));
-        var runner = new OperationRunner(_environment.Identity.Name, dcs, ExecuteAsync, CleanUpAsync, _clock);
+        var restarts = new SimRestarts(_postgres, _environment.GetOutdatedPid);
+        var runner = new OperationRunner(
+            slot,
+            member,
+            new SimOperationHost(_environment.Cutovers, _postgres, restarts, peers, _clock)
+        );
         var run = Task.CompletedTask;
         StatusCache.Published += status =>
         {
+            // The runner's reads would change the timing of all histories, so it starts with the first operation.
+            _environment.Cutovers.HasSeenOperation |= status.Cluster?.Operations.GetLast(slot) is not null;
             if (
-                run.IsCompletedSuccessfully
-                && status.Cluster is { Operations.Last: not null } cluster
+                run.IsCompleted
+                && _environment.Cutovers.HasSeenOperation
+                && status.Cluster is { } cluster
                 && runner.HasWork(cluster)
             )
             {
+                run.GetAwaiter().GetResult();
                 run = runner.RunAsync(cluster, status.IsDcsRolledBack, CancellationToken.None);
             }
         };
         return runner;
-
-        Task CleanUpAsync(ClusterOperation? last)
-        {
-            _environment.Cutovers.CleanUp(last);
-            return _postgres.ReadDirectoryAsync();
-        }
-
-        async Task<StepOutcome?> ExecuteAsync(ClusterOperation operation, CancellationToken cancellationToken)
-        {
-            var data = _environment.Cutovers.Open(operation, _clock);
-            var outcome = operation.Current!.Action switch
-            {
-                StepAction.Backup or StepAction.ArchiveWal => await member.RunAsPrimaryAsync(
-                    () => data.WorkAsync(cancellationToken),
-                    cancellationToken
-                ),
-                StepAction.CheckRepository or StepAction.Verify => await data.WorkAsync(cancellationToken),
-                _ when operation.IsCutover => await new CutoverSteps(
-                    operation,
-                    member,
-                    data,
-                    dcs,
-                    peers,
-                    _clock
-                ).ExecuteAsync(cancellationToken),
-                _ => await steps.ExecuteAsync(operation, cancellationToken),
-            };
-            _environment.Cutovers.ThrowIfFailing();
-            return outcome;
-        }
     }
 
     private IDcs StartDcs(HaSettings settings, SimRandom random, ILogger log)

@@ -130,6 +130,6 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
     private bool IsStopRequested(SimNode node) =>
         node.Agent is { IsShutdownRequested: true }
         || cluster.World.Time.Now <= node.RestartDueAt + TimeSpan.FromSeconds(1)
-        || cluster.Operations.Hold?.Generation > node.Server.Directory.Branch?.Generation
+        || cluster.Operations.State.Hold?.Generation > node.Server.Directory.Branch?.Generation
         || (cluster.Etcd.Keyspace.Find(SimCluster.Prefix + "failover")?.Value.Length > "{}".Length);
 }

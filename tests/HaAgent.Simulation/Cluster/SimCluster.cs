@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Operations;
@@ -151,8 +152,8 @@ internal sealed class SimCluster
     /// <summary>The committed value of the leader key, or null if the key does not exist.</summary>
     public string? Leader => Etcd.FindLeaderName(Prefix);
 
-    /// <summary>The committed value of <c>haagent/operation</c>.</summary>
-    public OperationRecord Operations { get; private set; } = OperationRecord.None;
+    /// <summary>The committed values of the keys of the operations.</summary>
+    public OperationRecords Operations { get; private set; } = OperationRecords.None;
 
     public SimNode? LeaderNode => Leader is { } name ? Find(name) : null;
 
@@ -235,13 +236,21 @@ internal sealed class SimCluster
 
     private void TrackOperations(KeyChange change)
     {
-        if (change.Path == Prefix + "haagent/operation")
+        var (before, none, json) = (Operations, OperationRecords.None, OperationJson.Default);
+        Operations = change.Path switch
         {
-            var json = change.After?.Value.ToStringUtf8() ?? "null";
-            Operations = JsonSerializer.Deserialize(json, OperationJson.Default.OperationRecord)
-                ?? OperationRecord.None;
+            Prefix + "haagent/operation" => before with { Runbook = Read(json.RunbookRecord) ?? none.Runbook },
+            Prefix + "haagent/backup" => before with { Backups = Read(json.BackupRecord) ?? none.Backups },
+            Prefix + "haagent/state" => before with { State = Read(json.LastingState) ?? none.State },
+            _ => before,
+        };
+        if (!ReferenceEquals(Operations.Runbook, before.Runbook))
+        {
             World.Log.Write("operation", $"{Operations.Last?.Current?.Action} {Operations.Last?.Describe()}");
         }
+
+        T? Read<T>(JsonTypeInfo<T> type) =>
+            JsonSerializer.Deserialize(change.After?.Value.ToStringUtf8() ?? "null", type);
     }
 
     private SimEtcdMember? FindEtcdMemberOn(SimNode node) =>

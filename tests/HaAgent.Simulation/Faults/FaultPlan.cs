@@ -30,6 +30,10 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     /// <summary>Returns true if the seed's history continues with maintenance and permanent faults.</summary>
     public static bool HasPermanentFaults(ulong seed) => SimRandom.Create(seed, "has permanent faults").NextBool(0.5);
 
+    /// <summary>Returns true if the seed's history continues with an operation instead.</summary>
+    public static bool HasOperation(ulong seed) =>
+        !HasPermanentFaults(seed) && SimRandom.Create(seed, "has operation").NextBool(0.6);
+
     public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
         var plan = PlanOrdinaryFaults(seed, from, to);

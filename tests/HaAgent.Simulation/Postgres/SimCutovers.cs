@@ -13,19 +13,32 @@ internal sealed class SimCutovers(SimPostgresServer server)
     /// <summary>Makes the current step fail at the end of its next piece of work.</summary>
     public bool FailsNext { get; set; }
 
+    public bool HasSeenOperation { get; set; }
+
+    /// <summary>Keeps a backup from finishing.</summary>
+    public bool IsBackupSlow { get; set; }
+
     public SimCutoverData Open(ClusterOperation operation, TimeProvider clock)
     {
-        _exchanges.TryAdd(operation.Generation, new(server, keepsOld: operation.Request.Kind == OperationKind.Restore));
+        _exchanges.TryAdd(operation.Generation, new(server));
         return new(server, _exchanges[operation.Generation], operation, clock, ThrowIfFailing);
     }
 
-    public void CleanUp(ClusterOperation? last)
+    /// <summary>The data outside the data directory.</summary>
+    public IEnumerable<SimDirectory> OldData =>
+        _exchanges.Values.Select(exchange => exchange.Old).OfType<SimDirectory>();
+
+    /// <returns>Whether there was a work directory.</returns>
+    public bool CleanUp(OperationRecords records)
     {
-        var inUse = last is { IsOpen: true } or { CanContinue: true } ? last.Generation : 0;
+        var inUse = records.Last is { IsUnfinished: true } last ? last.Generation : 0;
         foreach (var generation in _exchanges.Keys.Except([inUse]))
         {
-            _exchanges[generation].CleanUp();
+            _exchanges[generation]
+                .CleanUp(records.State.Generation?.Number == generation, records.State.IsRevoked(generation));
         }
+
+        return _exchanges.Count > 0;
     }
 
     public void ThrowIfFailing()
@@ -38,19 +51,37 @@ internal sealed class SimCutovers(SimPostgresServer server)
     }
 }
 
-/// <summary>Mirrors <c>DataExchange</c>.</summary>
-internal sealed class SimDataExchange(SimPostgresServer server, bool keepsOld)
+/// <summary>Stands in for <c>DataExchange</c>, whose own file operations <c>DataExchangeTests</c> interrupts.</summary>
+internal sealed class SimDataExchange(SimPostgresServer server)
 {
+    private object? _controlFileOfNewData;
+    private bool _isInstalled;
+
     public SimDirectory? Old { get; private set; }
     public SimDirectory? New { get; set; }
 
+    public bool HasNewData => _controlFileOfNewData is not null;
+
+    private bool IsUnused => !server.HasProcesses && GetControlFile(server.Directory).Equals(_controlFileOfNewData);
+
+    public void RequireNoOldData()
+    {
+        if (Old is not null || _isInstalled)
+        {
+            throw new StepFailedException("the work directory holds earlier data");
+        }
+    }
+
+    public void MarkReady() => _controlFileOfNewData = GetControlFile(New!);
+
     public void MoveOut()
     {
-        if (Old is null)
+        if (Old is null && !_isInstalled)
         {
-            Old = new();
-            Old.CopyFrom(server.Directory);
+            var old = new SimDirectory();
+            old.CopyFrom(server.Directory);
             Replace(new() { Content = DirectoryContent.Partial });
+            Old = old;
         }
     }
 
@@ -60,31 +91,43 @@ internal sealed class SimDataExchange(SimPostgresServer server, bool keepsOld)
         {
             New.CopyId = server.Environment.NewCopyId();
             Replace(New);
-            New = null;
+            (New, _isInstalled) = (null, true);
         }
     }
 
     public void Revert()
     {
-        if (Old is not null && !keepsOld)
+        if (_isInstalled && (!IsUnused || Old?.Branch is null))
+        {
+            throw new StepFailedException("there is no way back");
+        }
+
+        if (Old is not null && (_isInstalled || server.Directory.Content == DirectoryContent.Partial))
         {
             Replace(Old);
         }
 
-        Delete();
+        (Old, New, _controlFileOfNewData, _isInstalled) = (null, null, null, false);
     }
 
-    public void CleanUp()
+    public void CleanUp(bool isInForce, bool isRevoked)
     {
-        if (server.Directory.Content != DirectoryContent.Initialized)
+        if (!_isInstalled && isInForce && HasNewData && !server.HasProcesses)
+        {
+            MoveOut();
+            MoveIn();
+        }
+        else if (!_isInstalled || (isRevoked && IsUnused && Old?.Branch is not null))
         {
             Revert();
         }
-
-        Delete();
     }
 
-    public void Delete() => Old = New = null;
+    public void DeleteOld() =>
+        Old = Old is null || server.HasProcesses ? null : throw new StepFailedException("no server is running");
+
+    private static object GetControlFile(SimDirectory data) =>
+        (data.Branch, data.State, data.Checkpoint?.Position, data.Flushed);
 
     private void Replace(SimDirectory data)
     {
@@ -111,7 +154,7 @@ internal sealed class SimCutoverData(
     ClusterOperation operation,
     TimeProvider clock,
     Action throwIfFailing
-) : ICutoverData
+) : IUpgradeData
 {
     private SimPostgresEnvironment Environment => server.Environment;
 
@@ -120,13 +163,29 @@ internal sealed class SimCutoverData(
     {
         await Task.Delay(server.Random.Seconds(0.3, 1), clock, cancellationToken);
         throwIfFailing();
-        return new() { CanBackUp = true };
+        return new() { CanBackUp = true, HasBackup = true };
     }
 
-    public Task<StepOutcome> ExecuteAsync(StepAction action, ClusterState cluster, CancellationToken cancellationToken)
+    public bool HasNewData => exchange.HasNewData;
+
+    public Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken) =>
+        WorkAsync(cancellationToken);
+
+    public Task<StepOutcome> FinishAsync(CancellationToken cancellationToken) => WorkAsync(cancellationToken);
+
+    public Task<StepOutcome> AnalyzeAsync(CancellationToken cancellationToken) => WorkAsync(cancellationToken);
+
+    public Task DeleteOldAsync()
     {
-        if (action == StepAction.Recover)
+        exchange.DeleteOld();
+        return Task.CompletedTask;
+    }
+
+    public Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        if (operation.Request.Kind == OperationKind.Restore)
         {
+            exchange.RequireNoOldData();
             var target = new Lsn(operation.Request.Target!.Lsn!.Value);
             var branch = Environment.LastCommit!.Branch.FindBranchAt(target);
             exchange.New = new()
@@ -137,30 +196,24 @@ internal sealed class SimCutoverData(
                 HasStandbySignal = true,
             };
         }
-        else if (action is StepAction.Rebuild or StepAction.Analyze)
-        {
-            exchange.Delete();
-        }
 
         return WorkAsync(cancellationToken);
     }
 
-    public async Task<(string SystemIdentifier, WalPosition Checkpoint)> ConvertAsync(
-        Timeline unused,
-        CancellationToken cancellationToken
-    )
+    public async Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken)
     {
         var data = exchange.New = operation.Request.Kind == OperationKind.Upgrade ? Upgrade() : Promote(unused);
         data.Branch!.Generation = operation.Generation;
         await WorkAsync(cancellationToken);
-        return (data.SystemIdentifier, data.Checkpoint!.Position);
+        exchange.MarkReady();
+        return new(data.SystemIdentifier, data.Checkpoint!.Position);
     }
 
     public async Task InstallAsync()
     {
-        if (exchange.New is null && operation.Request.Kind == OperationKind.Restore)
+        if (!exchange.HasNewData)
         {
-            throw new StepFailedException("the restored data is gone");
+            throw new StepFailedException("the new data is missing");
         }
 
         exchange.MoveOut();
@@ -187,6 +240,7 @@ internal sealed class SimCutoverData(
         exchange.New.HasStandbySignal = true;
         exchange.New.State = ControlState.ShutDownInRecovery;
         exchange.New.MinimumRecoveryEnd = (catalogs.Branch, catalogs.Flushed);
+        exchange.MarkReady();
         await InstallAsync();
     }
 
@@ -198,6 +252,7 @@ internal sealed class SimCutoverData(
 
     private SimDirectory Upgrade()
     {
+        exchange.RequireNoOldData();
         exchange.MoveOut();
         var (old, data) = (exchange.Old!, new SimDirectory());
         var branch = Environment.NewBranch(new(1), parent: null, Lsn.Unknown, server);

@@ -340,6 +340,9 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         return result;
     }
 
+    public Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(null);
+
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
         RunStepAsync(() =>
             _rejoinJobs.SaveUnarchivedWal() is { } problem

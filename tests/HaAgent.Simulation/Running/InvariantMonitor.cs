@@ -197,9 +197,14 @@ internal sealed class InvariantMonitor
     {
         var node = GetNode(server);
         _singleWriter.Check();
-        if (server.Directory.Branch!.Generation < _cluster.Operations.Generation?.Number)
+        if (server.Directory.Branch!.Generation < _cluster.Operations.State.Generation?.Number)
         {
             _cluster.Violations.Add("generation", $"{node} became writable with data from before a cutover");
+        }
+
+        if (_cluster.Operations.State.IsRevoked(server.Directory.Branch.Generation))
+        {
+            _cluster.Violations.Add("generation", $"{node} became writable with the data of an undone cutover");
         }
 
         WriteRecovery.RecordPrimary();

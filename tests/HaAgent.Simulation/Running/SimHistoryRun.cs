@@ -126,14 +126,34 @@ internal sealed class SimHistoryRun
         {
             RunLivenessPhase();
         }
+        else if (FaultPlan.HasOperation(World.Seed) && IsStable && !Cluster.IsPausedInDcs)
+        {
+            RunOperationPhase();
+        }
 
         _monitor.Finish();
     }
 
-    /// <summary>Continues with maintenance and permanent faults, which therefore change no earlier event.</summary>
-    private void RunLivenessPhase()
+    /// <summary>Continues with an operation, after which the cluster must recover again.</summary>
+    private void RunOperationPhase()
     {
-        World.Log.Write("run", "the liveness phase begins");
+        BeginScriptedPhase("the operation phase begins");
+        var phase = new OperationPhase(CreateContext(World.CreateRandom("operation")), Inject);
+        if (!phase.Run().All(RunUntil))
+        {
+            return;
+        }
+
+        HealAll();
+        if (RunUntilConverged(out var problem) && problem is not null)
+        {
+            Cluster.Violations.Add("L1", $"after the operation, {problem}");
+        }
+    }
+
+    private void BeginScriptedPhase(string message)
+    {
+        World.Log.Write("run", message);
         _monitor.Availability.LastFaultAt = TimeSpan.MaxValue / 2;
 
         // The bound of L2 has no allowance for slow scripts or for delays that earlier faults have left behind.
@@ -143,7 +163,12 @@ internal sealed class SimHistoryRun
         {
             node.Server.Faults.CancelPending();
         }
+    }
 
+    /// <summary>Continues with maintenance and permanent faults, which therefore change no earlier event.</summary>
+    private void RunLivenessPhase()
+    {
+        BeginScriptedPhase("the liveness phase begins");
         var context = CreateContext(World.CreateRandom("permanent faults"));
         var maintenance = context.Random.NextBool(0.3) ? new MaintenancePhase(context).Run() : [];
         foreach (var wait in maintenance.Concat(new PermanentFaultPhase(context, _monitor.WriteRecovery).Run()))

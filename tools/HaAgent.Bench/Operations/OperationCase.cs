@@ -28,6 +28,10 @@ internal sealed record OperationCase(
         ),
         Upgrade(scale: 10),
         Upgrade(scale: 100),
+        Upgrade(scale: 10, tables: 10_000) with
+        {
+            Name = "upgrade-10000-tables",
+        },
         new(
             "restore",
             Scale: 10,
@@ -40,11 +44,11 @@ internal sealed record OperationCase(
 
     public static OperationCase? Find(string name) => All.FirstOrDefault(operation => operation.Name == name);
 
-    private static OperationCase Upgrade(int scale) =>
+    private static OperationCase Upgrade(int scale, int tables = 0) =>
         new(
             $"upgrade-{scale}",
             scale,
-            run => run.UpgradeAsync(),
+            run => run.UpgradeAsync(tables),
             $"upgrade: every member must run PostgreSQL {UpgradeTarget.Major}. The duration includes the replicas and a new full backup."
         )
         {

@@ -44,8 +44,16 @@ internal sealed class OperationRun(OperationsFixture fixture, PgbenchClients pgb
         return await FinishAsync(measurement);
     }
 
-    public async Task<OperationResult> UpgradeAsync()
+    /// <param name="tables">The number of further tables, each with a primary key.</param>
+    public async Task<OperationResult> UpgradeAsync(int tables)
     {
+        var primary = await fixture.WaitUntilHealthyAsync();
+        foreach (var numbers in Enumerable.Range(0, tables).Chunk(200))
+        {
+            var statements = numbers.Select(number => $"CREATE TABLE t{number} (id int PRIMARY KEY)");
+            await primary.QueryAsync(string.Join(';', statements), SwitchoverTimeout);
+        }
+
         // The backup also waits until the WAL of pgbench's initialization has been archived.
         await PrepareAsync("backup create --force");
         var measurement = await MeasureAsync($"upgrade --to {UpgradeTarget.Major} --force");

@@ -82,7 +82,7 @@ internal static class ReinitializationRules
     }
 
     private static bool CanProceed(NodeView view) =>
-        view.HasOtherLeader() && !view.Guard.HasFired && view.Cluster?.Operations.Hold is null;
+        view.HasOtherLeader() && !view.Guard.HasFired && view.Cluster?.Operations.State.Hold is null;
 
     private static bool HasDataToRemove(NodeView view) =>
         !view.IsRunning() && view.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign;

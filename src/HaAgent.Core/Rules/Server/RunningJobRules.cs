@@ -147,7 +147,8 @@ internal static class RunningJobRules
     }
 
     private static bool IsReinitializingOldGeneration(NodeView view, JobView job) =>
-        job.Spec is JobSpec.Discard { Reason: DiscardReason.Requested } && view.GetMissedGeneration() is not null;
+        job.Spec is JobSpec.Discard { Reason: DiscardReason.Requested }
+        && (view.GetMissedGeneration() ?? view.GetRevokedGeneration()) is not null;
 
     /// <summary>
     /// Returns whether the data directory has no readable control file, and an operator has asked to replace the

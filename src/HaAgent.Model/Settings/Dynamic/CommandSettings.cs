@@ -112,7 +112,7 @@ public static partial class CommandSettings
     private static bool IsCheckedPerKey(ImmutableArray<string> path) =>
         path switch
         {
-            ["postgresql" or StandbySection] => true,
+            ["postgresql" or StandbySection or "haagent"] => true,
             ["postgresql", var key] => key is "callbacks" or "recovery_conf" || ServerSchema.IsParameterSection(key),
             [_] or [_, _] => SlotSchema.IsSlotSection(path[0]),
             _ => false,
@@ -121,6 +121,8 @@ public static partial class CommandSettings
     private static bool IsHarmless(ImmutableArray<string> path, JsonNode value) =>
         path switch
         {
+            // The schedule runs the backup tool, which expires the older backups.
+            ["haagent", "backup_schedule"] => false,
             ["postgresql" or StandbySection] => !PythonTruth.IsTruthy(value),
             ["postgresql", _] => IsDeclaredHarmless(path) && value is JsonValue,
             ["postgresql", var section, var name] when ServerSchema.IsParameterSection(section) => IsHarmlessParameter(

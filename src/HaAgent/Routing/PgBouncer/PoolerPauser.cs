@@ -35,7 +35,7 @@ internal sealed class PoolerPauser(
     private static readonly TimeSpan ServerLoginTimeout = TimeSpan.FromMilliseconds(250);
 
     private readonly Instant _calledAt = context.Now;
-    private readonly TimeSpan _limit = status.Cluster?.Operations.Hold is null
+    private readonly TimeSpan _limit = status.Cluster?.Operations.State.Hold is null
         ? status.Settings.Ttl * ShareOfTtl
         : CutoverLimit;
 

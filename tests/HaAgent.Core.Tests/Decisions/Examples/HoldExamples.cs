@@ -9,16 +9,12 @@ namespace HaAgent.Core.Tests.Decisions.Examples;
 /// <summary>Rule examples for the cutover of a restore or a major upgrade.</summary>
 internal static class HoldExamples
 {
-    private static readonly OperationRecord Cutover = OperationRecord.None with
+    private static readonly LastingState Cutover = LastingState.None with
     {
-        Last = new(new(OperationKind.Restore), Given.Today, Members: [], Finished: [])
-        {
-            State = OperationState.Running,
-        },
         Hold = new(Generation: 1, Leader: "c", StopsServers: true),
     };
 
-    private static readonly OperationRecord Restored = OperationRecord.None with
+    private static readonly LastingState Restored = LastingState.None with
     {
         Generation = new(Number: 1, Leader: "c", Given.SystemId, Timeline: 9),
     };
@@ -43,6 +39,6 @@ internal static class HoldExamples
         ),
     ];
 
-    private static Given With(Given given, OperationRecord record) =>
-        given.WithCluster(cluster => cluster with { Operations = record });
+    private static Given With(Given given, LastingState record) =>
+        given.WithCluster(cluster => cluster with { Operations = OperationRecords.None with { State = record } });
 }

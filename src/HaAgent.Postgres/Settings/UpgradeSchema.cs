@@ -1,7 +1,7 @@
 using HaAgent.Model.Settings;
 using static HaAgent.Model.Settings.SettingTypes;
 
-namespace HaAgent.Postgres.Operations;
+namespace HaAgent.Postgres.Settings;
 
 /// <summary>Declares the section <c>haagent.upgrade</c>.</summary>
 public static class UpgradeSchema

@@ -9,7 +9,7 @@ using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 
-namespace HaAgent.Runtime.Operations;
+namespace HaAgent.Operations.Execution;
 
 /// <summary>Lets a step send requests to this member's HA loop, and wait for their effects.</summary>
 /// <remarks>A wait that makes no progress for two minutes throws <see cref="StepFailedException"/>.</remarks>
@@ -33,6 +33,10 @@ public sealed class LocalMember(
     public NodeName Leader => Status.LastCluster?.LeaderName ?? NodeName.None;
 
     public bool IsLeader => Leader == Status.Name;
+
+    internal IDcs Dcs => dcs;
+
+    internal TimeProvider Clock => clock;
 
     /// <summary>Whether the configured tags are those of a replica that may lag on purpose.</summary>
     internal bool MayBeDelayed => settings.Current.Tags is { NoFailover: true } or { NoStream: true };
@@ -86,7 +90,7 @@ public sealed class LocalMember(
     }
 
     /// <summary>Returns null if the server is not, or has not remained, the primary.</summary>
-    public async Task<StepOutcome?> RunAsPrimaryAsync(Func<Task> work, CancellationToken cancellationToken)
+    public async Task<StepOutcome?> RunAsPrimaryAsync(Func<Task<StepOutcome>> work, CancellationToken cancellationToken)
     {
         await WaitAsync(
             "the primary does not respond",
@@ -100,14 +104,17 @@ public sealed class LocalMember(
 
         try
         {
-            await work();
-            return new(Lsn: (await ProbeAsync(cancellationToken) ?? before).Position.Value);
+            return await work() with { Lsn = (await ProbeAsync(cancellationToken) ?? before).Position.Value };
         }
-        catch (StepFailedException e)
+        catch (Exception e) when (e is not OperationCanceledException)
         {
-            return (await ProbeAsync(cancellationToken))?.PostmasterStartTime == before.PostmasterStartTime
-                ? e.Outcome
-                : null;
+            // A crash of the server says nothing about the work, so it does not count as a failed attempt.
+            if ((await ProbeAsync(cancellationToken))?.PostmasterStartTime != before.PostmasterStartTime)
+            {
+                return null;
+            }
+
+            throw;
         }
     }
 
@@ -122,10 +129,11 @@ public sealed class LocalMember(
     public async Task<NodeStatus> WaitAsync(
         string failure,
         Func<NodeStatus, bool> condition,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        TimeSpan? timeout = null
     )
     {
-        var deadline = Now + Timeout;
+        var deadline = Now + (timeout ?? Timeout);
         while (true)
         {
             if (Status is var status && condition(status))

@@ -3,13 +3,13 @@ using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Runtime.Operations;
+namespace HaAgent.Operations.Execution;
 
 /// <summary>Replaces the DCS keys that describe the data. The dynamic configuration is not among them.</summary>
 internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
 {
+    private const int MaxRevokedGenerations = 10;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private Instant Deadline => Instant.Now(clock) + Timeout;
 
@@ -19,7 +19,8 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
             TimelineNumbersRecord.Write(cluster.Timelines with { Highest = cluster.HighestTimeline }),
             cluster.Sync is { IsActive: true } sync ? SyncRecord.Write(sync.Leader, sync.Quorum, sync.Voters) : null,
             cluster.Status.Raw,
-            cluster.Operations.Generation
+            cluster.Operations.State.Generation,
+            cluster.Operations.State.OldDataOn
         );
 
     public static GenerationKeys Create(ClusterGeneration generation, bool isSynchronous) =>
@@ -35,16 +36,10 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
     /// <exception cref="StepFailedException">The DCS has refused a write.</exception>
     public async Task<StepOutcome?> WriteAsync(
         ClusterOperation operation,
-        GenerationKeys? keys,
+        GenerationKeys keys,
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(keys);
-        if (operation.Failure?.Warning is not null)
-        {
-            await Task.Delay(RetryDelay, clock, cancellationToken);
-        }
-
         if (
             await dcs.ReadFreshAsync(Deadline, cancellationToken) is not DcsReading.Available { Cluster: var cluster }
             || cluster.Operations.Last?.Current != operation.Current
@@ -53,23 +48,8 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
             return null;
         }
 
-        // The versions make a delayed write fail. The leader rewrites the two keys without one. A write comes first,
-        // because the deletion of the newest key would look like a rollback of the DCS.
-        (DcsRecord Record, string? Value, DcsVersion? Version)[] changes =
-        [
-            (DcsRecord.Initialize, keys.Initialize, cluster.InitializeVersion),
-            (DcsRecord.Timelines, keys.Timelines, cluster.Timelines.Version),
-            (DcsRecord.Sync, keys.Sync, cluster.Sync.Version),
-            (DcsRecord.Status, keys.Status, null),
-            (DcsRecord.History, null, null),
-        ];
-        var undoesPartialCommit = operation.Failure is not null && !operation.HasFinished(StepAction.Commit);
-        var keepsHistory = operation.Request.Kind == OperationKind.Restore;
-        foreach (
-            var (record, value, version) in changes
-                .SkipLast(keepsHistory ? 1 : 0)
-                .Where(change => change is not (DcsRecord.Sync, null, _))
-        )
+        var undoesPartialCommit = operation.IsRollingBack && !operation.IsCommitted;
+        foreach (var (record, value, version) in GetChanges(cluster, operation, keys))
         {
             var outcome = await (
                 value is null
@@ -92,6 +72,40 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
         return new() { Keys = keys };
     }
 
+    /// <remarks>The versions make a delayed write fail. The leader rewrites the two keys that have none.</remarks>
+    private IEnumerable<(DcsRecord Record, string? Value, DcsVersion? Version)> GetChanges(
+        ClusterState cluster,
+        ClusterOperation operation,
+        GenerationKeys keys
+    )
+    {
+        // A write comes first, because the deletion of the newest key would look like a rollback of the DCS.
+        yield return (DcsRecord.Initialize, keys.Initialize, cluster.InitializeVersion);
+        yield return (DcsRecord.Timelines, keys.Timelines, cluster.Timelines.Version);
+        if (keys.Sync is not null)
+        {
+            yield return (DcsRecord.Sync, keys.Sync, cluster.Sync.Version);
+        }
+
+        yield return (DcsRecord.Status, keys.Status, null);
+
+        // A restore continues the history, but its primary may have added a timeline that the rollback abandons.
+        if (operation.Request.Kind == OperationKind.Upgrade || operation.IsCommitted)
+        {
+            yield return (DcsRecord.History, null, null);
+        }
+
+        // The generation comes last, so that it is in force only when all other keys describe it.
+        var state = cluster.Operations.State with { Generation = keys.Generation, OldDataOn = keys.OldDataOn ?? [] };
+        if (operation.GetOutcome(StepAction.Commit)?.Keys?.Generation is { } undone && !state.IsRevoked(undone.Number))
+        {
+            state = state with { Revoked = [.. state.Revoked.Append(undone).TakeLast(MaxRevokedGenerations)] };
+        }
+
+        var json = state.WithNextRevision(clock.GetUtcNow()).ToJson();
+        yield return (DcsRecord.LastingState, json, cluster.Operations.StateVersion);
+    }
+
     /// <summary>Returns whether the old data can run with a key as an unfinished commit has left it.</summary>
     private static bool IsIntact(DcsRecord record, GenerationKeys current, GenerationKeys old) =>
         record switch
@@ -99,6 +113,7 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
             DcsRecord.Initialize => current.Initialize == old.Initialize,
             DcsRecord.Timelines => current.Timelines == old.Timelines,
             DcsRecord.Sync => current.Sync == old.Sync,
+            DcsRecord.LastingState => current.Generation?.Number == old.Generation?.Number,
 
             // A commit only deletes the other keys.
             DcsRecord.Status => current.Status is not null || old.Status is null,

@@ -1,0 +1,102 @@
+using System.Text.Json.Serialization;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Model.Operations;
+
+/// <summary>The three DCS keys of the operations. See docs/adr/0068-cluster-operations.md.</summary>
+public sealed record OperationRecords(LastingState State, RunbookRecord Runbook, BackupRecord Backups)
+{
+    public static readonly OperationRecords None = new(LastingState.None, new(), new(Scheduled: []));
+
+    /// <summary>How long after a restore the agents let no backup expire, unless the old data is discarded.</summary>
+    public static readonly TimeSpan BackupProtection = TimeSpan.FromDays(7);
+
+    public DcsVersion StateVersion { get; init; }
+
+    public DcsVersion RunbookVersion { get; init; }
+
+    public DcsVersion BackupsVersion { get; init; }
+
+    /// <summary>The latest operation other than a backup or a restore test, or null.</summary>
+    public ClusterOperation? Last => Runbook.Last;
+
+    /// <summary>Whether a running restore or upgrade has begun to stop the servers.</summary>
+    public bool IsCuttingOver => State.Hold is not null || Last is { IsCommitted: true, IsRunning: true };
+
+    /// <summary>The start of the last successful restore test on the current major version, or null.</summary>
+    public DateTimeOffset? VerifiedAt => Backups.VerifiedAt < State.Generation?.UpgradedAt ? null : Backups.VerifiedAt;
+
+    public ClusterOperation? GetLast(OperationSlot slot) => slot == OperationSlot.Runbook ? Last : Backups.Last;
+
+    public DcsVersion GetVersion(OperationSlot slot) => slot == OperationSlot.Runbook ? RunbookVersion : BackupsVersion;
+
+    /// <summary>Returns false while the operator may still want to restore from the existing backups.</summary>
+    public bool MayExpireBackups(DateTimeOffset now)
+    {
+        var isRecentlyRestored = now - State.Generation?.Abandoned?.LastOrDefault()?.Until < BackupProtection;
+        var mayRestoreAgain = isRecentlyRestored && State.OldDataOn.Length > 0;
+        return !mayRestoreAgain && Last is not { IsCutover: true, IsOpen: true };
+    }
+
+    /// <summary>Whether an upgrade still expects its first replica to stream without a base backup.</summary>
+    public bool AwaitsLinkedReplica() =>
+        Last is { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true }
+        && !Last.HasFinished(StepAction.FinishUpgrade)
+        && !Last.HasFinished(StepAction.Rebuild)
+        && Last.GetOutcome(StepAction.LinkReplica)?.Warning is null;
+
+    public bool IsRestartingReplica(NodeName member) =>
+        Last is { IsRunning: true, Current: { Action: StepAction.RestartReplica } step } && step.Member == member.Value;
+
+    /// <summary>Returns the clauses that <c>list</c> and the web page show.</summary>
+    public IEnumerable<string> Describe() =>
+        [
+            .. from operation in new[] { Last, Backups.Last }
+            where operation is { IsUnfinished: true }
+            select operation.Describe(),
+            .. State.Drained.Select(member => $"{PrintableText.Escape(member)} is drained"),
+            .. State.OldDataOn.Select(member => $"{PrintableText.Escape(member)} keeps the data from before a restore"),
+        ];
+}
+
+/// <summary>One operation of each slot can run at a time.</summary>
+public enum OperationSlot
+{
+    Runbook,
+    Backup,
+}
+
+/// <summary>The key <c>haagent/operation</c>. Only an operator replaces its operation.</summary>
+public sealed record RunbookRecord(ClusterOperation? Last = null) : VersionedRecord
+{
+    public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Backup;
+}
+
+/// <summary>The key <c>haagent/backup</c>: the latest backup or restore test, and the results of earlier ones.</summary>
+/// <param name="VerifiedAt">The start of the last successful restore test.</param>
+/// <param name="VerifyError">Why a later restore test has failed, without secrets.</param>
+/// <param name="BackupError">Why the last backup has failed, without secrets; null if it has not.</param>
+public sealed record BackupRecord(
+    ScheduledRun[] Scheduled,
+    ClusterOperation? Last = null,
+    DateTimeOffset? VerifiedAt = null,
+    string? VerifyError = null,
+    string? BackupError = null
+) : VersionedRecord
+{
+    public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Runbook;
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true
+)]
+[JsonSerializable(typeof(LastingState))]
+[JsonSerializable(typeof(RunbookRecord))]
+[JsonSerializable(typeof(BackupRecord))]
+[JsonSerializable(typeof(BackupInfo[]))]
+public sealed partial class OperationJson : JsonSerializerContext;

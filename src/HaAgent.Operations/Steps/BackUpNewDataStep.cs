@@ -1,0 +1,31 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Takes the first backup of the new data, unless the operator has taken one by other means.</summary>
+internal sealed class BackUpNewDataStep : AfterCutoverStep
+{
+    public override bool DiscardsData => true;
+
+    public override string Describe(string member) => $"back up {member}";
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        try
+        {
+            if (await step.Tools.Backups.HasBackupAsync(step.RequireGeneration(), step.Cancellation) == true)
+            {
+                return new();
+            }
+
+            // A full backup would count toward the retention, and displace the one that the restore has come from.
+            var isIncremental = !step.IsUpgrade && step.Tools.Backups.DetectsRestores;
+            return await BackupStep.BackUpAsync(step, isIncremental ? BackupType.Incr : BackupType.Full);
+        }
+        catch (StepFailedException e) when (!step.Operation.Finished.Any(finished => finished.Outcome.HasBackup))
+        {
+            return e.ToWarning("the cluster still has no backup");
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Takes a backup of the primary. It discards data, because the tool then expires older backups.</summary>
+internal sealed class BackupStep : StepType
+{
+    public override bool DiscardsData => true;
+
+    public override string Describe(string member) => $"back up {member}";
+
+    public static async Task<StepOutcome?> BackUpAsync(StepContext step, BackupType type)
+    {
+        // Until such WAL is archived, pg_wal has symbolic links to it, which pgBackRest refuses.
+        await step.WaitAsync("WAL from before the promotion is not archived", status =>
+            status.Postgres.UnarchivedWalFiles == 0
+        );
+        return await step.RunAsPrimaryAsync(async () =>
+        {
+            var mayExpire = step.Cluster.Operations.MayExpireBackups(step.Member.Clock.GetUtcNow());
+            await step.Tools.Backups.CreateAsync(type, mayExpire, step.Cancellation);
+            return new();
+        });
+    }
+
+    internal override Task<StepOutcome?> ExecuteAsync(StepContext step) =>
+        BackUpAsync(step, step.Operation.Request.Type);
+}

@@ -1,0 +1,26 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Finds the changes that a restart would apply, and the faults that would make it fail.</summary>
+internal sealed class CheckRestartStep : StepType
+{
+    public override bool IsCheck => true;
+
+    public override NeededMembers Needs => NeededMembers.All;
+
+    public override string Describe(string member) => $"check what {member} needs a restart for";
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        await step.Member.WaitForSettingsAsync(step.Cancellation);
+        var outcome = await RestartStep.FindPendingAsync(step);
+        await step.Host.CheckStartAsync();
+        return outcome with
+        {
+            IsArchiveFailing =
+                step.Member.IsLeader && await step.Tools.Backups.IsArchiveFailingAsync(step.Cancellation),
+        };
+    }
+}

@@ -1,0 +1,108 @@
+using HaAgent.Core.State.Election;
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Proves on the servers themselves that the cluster works as well as before the operation.</summary>
+internal sealed class CheckResultStep : StepType
+{
+    public override bool IsRetried => true;
+
+    public override FailureEffect OnFailure => FailureEffect.Defer;
+
+    public override bool AllowsAgentRestart => true;
+
+    public override string Describe(string member) => "check that the cluster works";
+
+    internal override Task<StepOutcome?> ExecuteAsync(StepContext step) =>
+        step.RunAsPrimaryAsync(() => RunChecksAsync(step));
+
+    /// <summary>Runs every check, so that the operator learns all that works and all that does not.</summary>
+    private static async Task<StepOutcome> RunChecksAsync(StepContext step)
+    {
+        // A check returns what it has observed, or null if the cluster did not have that before.
+        Func<StepContext, Task<string?>>[] checks =
+        [
+            CheckWriteAsync,
+            CheckArchiveAsync,
+            CheckReplicasAsync,
+            CheckBackupAsync,
+        ];
+        var (observed, failures) = (new List<string?>(), new List<StepOutcome>());
+        foreach (var check in checks)
+        {
+            try
+            {
+                observed.Add(await check(step));
+            }
+            catch (StepFailedException e)
+            {
+                failures.Add(e.Outcome);
+            }
+        }
+
+        return new(
+            StepOutcome.Join(failures.Select(failure => failure.Error)),
+            StepOutcome.Join(failures.Select(failure => failure.Detail))
+        )
+        {
+            Note = StepOutcome.Join(observed) is { } facts ? $"Checked: {facts}." : null,
+        };
+    }
+
+    private static async Task<string?> CheckWriteAsync(StepContext step)
+    {
+        await step.Tools.CheckCommitAsync(step.Cancellation);
+        return "a new connection has committed a write";
+    }
+
+    private static async Task<string?> CheckArchiveAsync(StepContext step)
+    {
+        var backups = step.Tools.Backups;
+        var hasFailedBefore =
+            step.Operation.Finished.Any(finished => finished.Outcome.IsArchiveFailing)
+            || step.Operation.GetOutcome(StepAction.TryArchiveWal)?.Warning is not null;
+        if (hasFailedBefore && await backups.IsArchiveFailingAsync(step.Cancellation))
+        {
+            return "archiving fails, as it did before";
+        }
+
+        return await backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation)
+            ? "a new WAL segment is in the archive"
+            : null;
+    }
+
+    private static async Task<string?> CheckReplicasAsync(StepContext step)
+    {
+        const int MaxPolls = 60;
+        var expected = (step.Operation.Healthy ?? []).Except([step.Member.Status.Name.Value]).ToList();
+        var primary = await step.Member.ProbeAsync(step.Cancellation);
+        var missing = expected.ToHashSet();
+        for (var poll = 0; missing.Count > 0 && poll < MaxPolls; poll++)
+        {
+            await step.DelayAsync(TimeSpan.FromSeconds(poll == 0 ? 0 : 0.5));
+            missing.ExceptWith((await step.PollOthersAsync()).Where(IsFollowing).Select(peer => peer.Name.Value));
+        }
+
+        Require(missing.Count == 0, $"no WAL is streamed to {string.Join(", ", expected.Intersect(missing))}");
+        return expected.Count == 0 ? null : $"WAL is streamed to {string.Join(", ", expected)}";
+
+        // A WAL receiver also reports "streaming" during attempts that fail, so require new WAL.
+        bool IsFollowing(PeerReading peer) =>
+            peer.Response is PeerResponse.Answered { IsStreaming: true } replica
+            && replica.Position >= primary?.Flushed;
+    }
+
+    private static async Task<string?> CheckBackupAsync(StepContext step)
+    {
+        if (!step.Operation.Finished.Any(finished => finished.Outcome is { CanBackUp: true, HasBackup: true }))
+        {
+            return null;
+        }
+
+        var hasBackup = await step.Tools.Backups.HasBackupAsync(step.RequireGeneration(), step.Cancellation);
+        Require(hasBackup != false, "the repository has no backup of the new data");
+        return hasBackup is null ? null : "the repository has a backup of the new data";
+    }
+}

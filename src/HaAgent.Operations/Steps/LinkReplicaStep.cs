@@ -1,0 +1,52 @@
+using HaAgent.Core.Node;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Upgrades a replica in place. If that fails, <see cref="RebuildStep"/> copies it.</summary>
+internal sealed class LinkReplicaStep : AfterCutoverStep
+{
+    public override bool IsPerMember => true;
+
+    public override FailureEffect OnFailure => FailureEffect.Warn;
+
+    public override bool DiscardsData => true;
+
+    public override string Describe(string member) => $"upgrade {member} without copying its user data";
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        var effect = $"{step.Member.Status.Name} must be copied";
+        if (!step.HasJoined)
+        {
+            await step.WaitUntilHeldAsync();
+            await step.Tools.Upgrade.RevertAsync(); // An earlier attempt may have been interrupted.
+
+            // The user data equals that of the old primary only if the same WAL has been replayed and flushed.
+            if (!step.IsAtFinalCheckpoint(await step.ReadDirectoryAsync(), ControlState.ShutDownInRecovery))
+            {
+                return new() { Warning = $"{effect}: it has not stopped at the last checkpoint of the old primary" };
+            }
+
+            var primary = step.Member.Status.View?.GetLeaderUpstream()
+                ?? throw new StepFailedException("there is no leader");
+            await step.Tools.Upgrade.LinkAsync(primary, step.Cancellation);
+            await step.ReadDirectoryAsync();
+        }
+
+        try
+        {
+            // Synchronous commits wait for this step, so the wait is short and is not retried.
+            var blocksCommits = step.Cluster.Sync.IsActive && step.Cluster.Operations.AwaitsLinkedReplica();
+            var timeout = blocksCommits ? TimeSpan.FromSeconds(30) : LocalMember.Timeout;
+            await step.Member.CatchUpAsync(step.Operation, timeout, step.Cancellation);
+            return new();
+        }
+        catch (StepFailedException e)
+        {
+            return e.ToWarning(effect);
+        }
+    }
+}

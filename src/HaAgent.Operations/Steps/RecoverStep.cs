@@ -1,0 +1,19 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Recovers a backup to the target and examines it, while the cluster keeps serving.</summary>
+internal sealed class RecoverStep : StepType
+{
+    public override NeededMembers Needs => NeededMembers.Executor;
+
+    public override FailureEffect OnFailure => FailureEffect.RollBack;
+
+    public override bool DiscardsData => true;
+
+    public override string Describe(string member) => $"restore and recover on {member}, next to its data directory";
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step) =>
+        await step.Tools.Cutover.PrepareAsync(step.Cluster, step.Cancellation);
+}

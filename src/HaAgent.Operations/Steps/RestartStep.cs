@@ -1,0 +1,96 @@
+using HaAgent.Core.State.Requests;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Operations.Execution;
+using HaAgent.Runtime.Status;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Applies the pending changes of one member, by a request to its HA loop.</summary>
+internal abstract class RestartStep : StepType
+{
+    public override NeededMembers Needs => NeededMembers.All;
+
+    /// <summary>Whether the step is for the leader. A member that has changed its role is given another step.</summary>
+    protected abstract bool IsForLeader { get; }
+
+    /// <summary>Returns what the running server needs a restart for, and its WAL position.</summary>
+    public static async Task<StepOutcome> FindPendingAsync(StepContext step)
+    {
+        var status = await step.WaitAsync("PostgreSQL does not run with the current settings", IsConfigured);
+        var names = status.PendingRestart.ToLookup(change => change.LimitIncrease < 0, change => change.Name);
+        var others = names[false].Concat(await step.Tools.Restarts.FindExternalChangesAsync(step.Cancellation));
+        var position = (await step.Member.ProbeAsync(step.Cancellation))?.Position ?? Lsn.Unknown;
+        return new(Pending: new([.. names[true]], [.. others.Except(names[true])]), Lsn: position.Value);
+    }
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        await step.Member.WaitForSettingsAsync(step.Cancellation);
+        var leader = step.Member.Leader;
+        if (step.Member.IsLeader != IsForLeader)
+        {
+            return null;
+        }
+
+        // A replica learns of a lowered limit from the WAL.
+        await step.CatchUpAsync();
+        var before = await FindPendingAsync(step);
+        if (before.Pending?.CanApply(leader: null) != true)
+        {
+            return before;
+        }
+
+        var pendingOnLeader = step.Operation.GetOutcome(leader.Value)?.Pending;
+        Require(
+            !IsForLeader || !before.Pending.Others.Except(pendingOnLeader?.Others ?? []).Any(),
+            "the settings were changed again, and no replica has tried them"
+        );
+        await step.Tools.Restarts.SaveFallbackAsync(step.Cancellation);
+        if (!IsForLeader)
+        {
+            await step.Member.DrainReadsAsync(step.Operation.Request.DrainSeconds, step.Cancellation);
+        }
+
+        return await step.RequestAsync(CreateRequest(leader), leader)
+            ? await CheckAppliedAsync(step, before.Pending, IsForLeader ? null : pendingOnLeader)
+            : null;
+    }
+
+    protected abstract OperatorRequest CreateRequest(NodeName leader);
+
+    private async Task<StepOutcome> CheckAppliedAsync(
+        StepContext step,
+        PendingChanges changes,
+        PendingChanges? pendingOnLeader
+    )
+    {
+        await step.CatchUpAsync();
+        var after = await FindPendingAsync(step);
+        if (step.Tools.Restarts.FallbackCause is { } error)
+        {
+            var cause = FailureCause.Find(error) is { } known ? $" ({known})" : "";
+            throw new StepFailedException(
+                $"PostgreSQL did not start with the new {changes}{cause}, and runs with its previous settings",
+                FailureCause.Quote(error)
+            );
+        }
+
+        if (after.Pending?.CanApply(pendingOnLeader) != true)
+        {
+            return after;
+        }
+
+        // A delayed replica keeps its pending restart until it has replayed the change of the limit.
+        var awaitsReplay = !IsForLeader && step.Member.MayBeDelayed && after.Pending.Others is [];
+        Require(awaitsReplay, $"the restart has not applied {after.Pending}");
+        return after with { Pending = PendingChanges.None };
+    }
+
+    private static bool IsConfigured(NodeStatus status) =>
+        status is { State: PostgresState.Running, HasProcedure: false, Postgres.Process: ServerProcess.Running server }
+        && status.View?.State.Server.AppliedConfiguration is { WasWithoutSql: false } applied
+        && (applied.Pid, applied.SettingsVersion) == (server.Pid, status.Settings.ConfigGeneration);
+}

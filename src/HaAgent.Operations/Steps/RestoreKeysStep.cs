@@ -1,0 +1,31 @@
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Undoes <see cref="CommitStep"/>, which may have been interrupted after some of its writes.</summary>
+internal sealed class RestoreKeysStep : StepType
+{
+    public override NeededMembers Needs => NeededMembers.Executor;
+
+    public override FailureEffect OnFailure => FailureEffect.Repeat;
+
+    public override string Describe(string member) => "switch the DCS keys back to the old data";
+
+    internal override async Task CheckEvidenceAsync(StepContext step)
+    {
+        var directory = await step.ReadDirectoryAsync() as DataDirectory.Initialized;
+
+        // After the commit, the rollback makes the new data obsolete, so the old data must really exist.
+        var committed = step.Operation.GetOutcome(StepAction.Commit)?.Keys?.Generation;
+        var isOfOldSystem = directory is not null && directory.SystemIdentifier == step.Stopped?.Keys?.Initialize;
+        var isRestored = !step.IsUpgrade && directory?.Checkpoint.Timeline.Value >= committed?.Timeline;
+        Require(
+            committed is null || (isOfOldSystem && !isRestored),
+            "the old data is gone; run haagentctl operation abort to keep the new data"
+        );
+    }
+
+    internal override Task<StepOutcome?> ExecuteAsync(StepContext step) => step.WriteKeysAsync(step.Stopped?.Keys);
+}

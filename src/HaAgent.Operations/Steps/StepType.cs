@@ -1,0 +1,134 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>All that the agents know about one kind of step. See docs/adr/0068-cluster-operations.md.</summary>
+public abstract class StepType
+{
+    /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
+    public virtual bool IsCheck => false;
+
+    /// <summary>Whether a cutover runs the step on several members. Any other step of a cutover runs once.</summary>
+    public virtual bool IsPerMember => false;
+
+    /// <summary>The members without which the step does not begin.</summary>
+    public virtual NeededMembers Needs => NeededMembers.Leader;
+
+    /// <summary>Whether the step is attempted several times before <see cref="OnFailure"/> applies.</summary>
+    public virtual bool IsRetried => false;
+
+    public virtual FailureEffect OnFailure => FailureEffect.Stop;
+
+    /// <summary>Whether a restart of the executing agent would cost no work and delay no client.</summary>
+    public virtual bool AllowsAgentRestart => false;
+
+    /// <summary>
+    /// Whether the step deletes or replaces data, or prepares that. A member that distrusts the DCS executes it only
+    /// with the operator's approval.
+    /// </summary>
+    public virtual bool DiscardsData => false;
+
+    public virtual bool InterruptsWrites => false;
+
+    /// <summary>Whether the step lasts until the operator resumes the operation.</summary>
+    public virtual bool AwaitsOperator => false;
+
+    public static StepType Of(OperationStep step) =>
+        step.Action switch
+        {
+            StepAction.CheckRestart => new CheckRestartStep(),
+            StepAction.RestartReplica => new RestartReplicaStep(),
+            StepAction.RestartLeader => new RestartLeaderStep(),
+            StepAction.Switchover => new SwitchoverStep(),
+            StepAction.StepDown => new StepDownStep(),
+            StepAction.LeaveService => new LeaveServiceStep(),
+            StepAction.CatchUp => new CatchUpStep(),
+            StepAction.ReleaseSlot => new ReleaseSlotStep(),
+            StepAction.CheckRepository => new CheckRepositoryStep(),
+            StepAction.Backup => new BackupStep(),
+            StepAction.ArchiveWal => new ArchiveWalStep(),
+            StepAction.TryArchiveWal => new TryArchiveWalStep(),
+            StepAction.Verify => new VerifyStep(),
+            StepAction.CheckTarget => new CheckTargetStep(),
+            StepAction.CheckUpgrade => new CheckUpgradeStep(),
+            StepAction.Recover => new RecoverStep(),
+            StepAction.Inspect => new InspectStep(),
+            StepAction.PrepareUpgrade => new PrepareUpgradeStep(),
+            StepAction.StopCluster => new StopClusterStep(),
+            StepAction.EndRecovery => new EndRecoveryStep(),
+            StepAction.RunPgUpgrade => new RunPgUpgradeStep(),
+            StepAction.Commit => new CommitStep(),
+            StepAction.StartPrimary => new StartPrimaryStep(),
+            StepAction.LinkReplica => new LinkReplicaStep(),
+            StepAction.FinishUpgrade => new FinishUpgradeStep(),
+            StepAction.Rebuild => new RebuildStep(),
+            StepAction.Analyze => new AnalyzeStep(),
+            StepAction.BackUpNewData => new BackUpNewDataStep(),
+            StepAction.CheckResult => new CheckResultStep(),
+            StepAction.Revert => new RevertStep(),
+            StepAction.RestoreKeys => new RestoreKeysStep(),
+            StepAction.DiscardOld => new DiscardOldStep(),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+
+    /// <summary>Returns what the step does, as a clause in the imperative.</summary>
+    public static string Describe(OperationStep step) => Of(step).Describe(step.Member);
+
+    /// <inheritdoc cref="Describe(OperationStep)"/>
+    public abstract string Describe(string member);
+
+    /// <summary>Checks the facts on which the step relies. The record of the earlier steps is not evidence.</summary>
+    /// <exception cref="StepFailedException">A precondition does not hold.</exception>
+    internal virtual Task CheckEvidenceAsync(StepContext step) => Task.CompletedTask;
+
+    /// <summary>Does the work, which must be safe to repeat after an interruption.</summary>
+    /// <returns>Null if the step must be planned again, as after a leader change.</returns>
+    /// <exception cref="StepFailedException">The step has failed.</exception>
+    internal abstract Task<StepOutcome?> ExecuteAsync(StepContext step);
+
+    protected static void Require(bool condition, string failure)
+    {
+        if (!condition)
+        {
+            throw new StepFailedException(failure);
+        }
+    }
+}
+
+/// <summary>Each value includes the previous ones.</summary>
+public enum NeededMembers
+{
+    /// <summary>The agent of the member that executes the step. Its server may be down.</summary>
+    Executor,
+
+    /// <summary>A leader with a running server.</summary>
+    Leader,
+
+    /// <summary>A running server on every member that takes part in the operation.</summary>
+    All,
+}
+
+/// <summary>What the failure of a step does to its operation.</summary>
+public enum FailureEffect
+{
+    /// <summary>The operation fails.</summary>
+    Stop,
+
+    /// <summary>A restore or an upgrade returns to the old data. Any other operation fails.</summary>
+    RollBack,
+
+    /// <summary>The operation continues with a warning.</summary>
+    Warn,
+
+    /// <summary>
+    /// Before the commit, the rollback continues, because the other members have all commits. Afterward it fails.
+    /// </summary>
+    WarnUnlessCommitted,
+
+    /// <summary>The other steps run, and then the operation fails. Resuming it repeats this step.</summary>
+    Defer,
+
+    /// <summary>The step is repeated until it succeeds, because no server can run without it.</summary>
+    Repeat,
+}

@@ -1,0 +1,19 @@
+using HaAgent.Model.Operations;
+using HaAgent.Operations.Execution;
+
+namespace HaAgent.Operations.Steps;
+
+/// <summary>Tests a restore.</summary>
+internal sealed class VerifyStep : StepType
+{
+    public override string Describe(string member) =>
+        $"restore into a scratch directory on {member}, recover, and run the check query";
+
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        // The test follows this member's timeline.
+        await step.CatchUpAsync();
+        await step.Tools.Backups.TestRestoreAsync(step.RestorePoint, step.Cancellation);
+        return new();
+    }
+}

@@ -1,0 +1,31 @@
+using HaAgent.Postgres.Archiving;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Operations;
+
+/// <summary>Fetches files from the WAL archive into a temporary directory, which disposal removes.</summary>
+/// <param name="command">A <c>restore_command</c>.</param>
+/// <param name="data">The data directory in which the command runs.</param>
+internal sealed class ArchiveReader(ServerContext context, string command, string data) : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>Backups skip the names that begin with <c>pgsql_tmp</c>.</summary>
+    private readonly string _name = $"pgsql_tmp.haagent-{Guid.NewGuid():N}";
+
+    public string Directory => Path.Join(data, _name);
+
+    /// <returns>Whether the file is now in <see cref="Directory"/>, under the name <paramref name="saveAs"/>.</returns>
+    public async Task<bool> FetchAsync(string file, string saveAs, CancellationToken cancellationToken)
+    {
+        UnixFileSystem.CreatePrivateDirectories(Directory);
+        var script = WalArchiveCommands.ExpandPlaceholders(command, file, Path.Join(_name, saveAs));
+        var shell = new Command("/bin/sh", ["-c", script]) { WorkingDirectory = data };
+        var result = await context.Runner.RunAsync(shell, Timeout, cancellationToken);
+        return result.Succeeded && File.Exists(Path.Join(Directory, saveAs));
+    }
+
+    public void Dispose() => UnixFileSystem.DeleteDirectoryIfExists(Directory);
+}

@@ -1,0 +1,74 @@
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Operations;
+
+/// <summary>Examines the databases of a restored server, and makes them safe to put into service.</summary>
+/// <param name="session">A connection to that server.</param>
+internal sealed class RestoredDatabases(PrivateServer server, SqlSession session, CancellationToken cancellationToken)
+{
+    private const string Subscriptions = """
+        SELECT datname::text, quote_ident(subname) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
+         WHERE subenabled ORDER BY 1, 2
+        """;
+
+    /// <summary>Returns a clause for each database that cannot be used, and each tablespace without files.</summary>
+    /// <remarks>Recovery leaves them so if it stops inside DROP DATABASE or DROP TABLESPACE.</remarks>
+    public async Task<List<string>> FindDefectsAsync()
+    {
+        var defects = new List<string>();
+        foreach (var database in await session.QueryAsync("SELECT datname::text FROM pg_database WHERE datallowconn"))
+        {
+            try
+            {
+                await using var login = await server.ConnectAsync($"{database[0]}", cancellationToken);
+            }
+            catch (PostgresException e)
+            {
+                defects.Add($"the database {database[0]} is unusable at this target ({e.MessageText})");
+            }
+        }
+
+        defects.AddRange(
+            from tablespace in await ListTablespacesAsync()
+            where !Directory.Exists(tablespace.Link) || Directory.GetDirectories(tablespace.Link) is []
+            select $"the tablespace {tablespace.Name} is partly dropped at this target"
+        );
+        return defects;
+    }
+
+    /// <summary>Returns a warning that names the enabled subscriptions, or null if there are none.</summary>
+    public async Task<string?> DescribeSubscriptionsAsync()
+    {
+        var names = (await session.QueryAsync(Subscriptions)).ConvertAll(row => $"{row[1]} in {row[0]}");
+        return names.Count == 0
+            ? null
+            : $"the cutover disables these subscriptions, which would skip the changes since the target and must be initialized again: {string.Join(", ", names)}";
+    }
+
+    /// <summary>A publisher has discarded what this cluster once confirmed, and would continue after it.</summary>
+    public async Task DisableSubscriptionsAsync()
+    {
+        foreach (var row in await session.QueryAsync(Subscriptions))
+        {
+            await using var database = await server.ConnectAsync($"{row[0]}", cancellationToken);
+            await database.ExecuteAsync("SET default_transaction_read_only = off");
+            await database.ExecuteAsync("SET session_replication_role = replica"); // This suppresses event triggers.
+            await database.ExecuteAsync($"ALTER SUBSCRIPTION {row[1]} DISABLE");
+        }
+    }
+
+    /// <summary>Removes the links that the replay of DROP TABLESPACE was not permitted to remove.</summary>
+    public async Task RemoveDroppedTablespacesAsync()
+    {
+        RestoredServer.PermitLinks(server.Data);
+        var links = Directory.GetFileSystemEntries(Path.Join(server.Data, "pg_tblspc"));
+        new DurableFiles().Delete(links.Except((await ListTablespacesAsync()).Select(tablespace => tablespace.Link)));
+    }
+
+    private async Task<List<(string Name, string Link)>> ListTablespacesAsync()
+    {
+        var rows = await session.QueryAsync("SELECT spcname::text, oid::text FROM pg_tablespace WHERE oid >= 16384");
+        return rows.ConvertAll(row => ($"{row[0]}", Path.Join(server.Data, "pg_tblspc", $"{row[1]}")));
+    }
+}

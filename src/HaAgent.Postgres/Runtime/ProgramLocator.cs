@@ -1,0 +1,98 @@
+using System.Net.Sockets;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
+using Npgsql;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>Finds the programs of another major version than that of <c>postgresql.bin_dir</c>.</summary>
+internal sealed class ProgramLocator(ServerContext context)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private static readonly string[] Required =
+    [
+        "postgres",
+        "initdb",
+        "pg_ctl",
+        "pg_upgrade",
+        "pg_controldata",
+        "pg_basebackup",
+        "pg_rewind",
+    ];
+
+    /// <param name="currentMajor">The version of the programs in use, whose path may contain that number.</param>
+    /// <param name="problem">The cause and the remedy if the result is null.</param>
+    public string? Find(int major, int currentMajor, out string problem)
+    {
+        var current = context.Configuration.BinDirectory;
+        string[] usual =
+        [
+            current.Replace($"{currentMajor}", "%v", StringComparison.Ordinal),
+            "/usr/lib/postgresql/%v/bin",
+            "/usr/pgsql-%v/bin",
+        ];
+        var patterns = context.Options.UpgradeBinDirectory is { } configured ? [configured] : usual.Except([current]);
+        var directories = patterns.Select(path => path.Replace("%v", $"{major}", StringComparison.Ordinal)).ToList();
+        problem =
+            $"PostgreSQL {major} is not in {string.Join(" or ", directories)}; install it, or set haagent.upgrade.bin_dir";
+        return directories.Find(directory =>
+            Required.All(name => UnixFileSystem.IsExecutable(context.Configuration.GetToolPath(name, directory)))
+        );
+    }
+
+    /// <summary>Selects the programs for a copy of a server, which an upgrade may have left ahead of this member.</summary>
+    /// <returns>Why there are none; null if there are, or if the server's version is unknown.</returns>
+    public async Task<string?> SelectForAsync(Upstream source, CancellationToken cancellationToken) =>
+        await SelectAsync(await ReadMajorAsync(source, cancellationToken), cancellationToken);
+
+    /// <summary>Selects the programs for the data directory, which may come from a backup of a newer version.</summary>
+    public Task SelectForDataAsync(CancellationToken cancellationToken) =>
+        SelectAsync(PostgresVersion.OfDataDirectory(context.DataDirectory).Major, cancellationToken);
+
+    private async Task<string?> SelectAsync(int major, CancellationToken cancellationToken)
+    {
+        context.Configuration.RefreshBinDirectory();
+
+        // The old programs may have been uninstalled.
+        var current = (await context.Binary.GetInfoAsync(cancellationToken))?.Version.Major ?? 0;
+        if (major <= current)
+        {
+            return null;
+        }
+
+        if (Find(major, current, out var problem) is not { } directory)
+        {
+            return problem;
+        }
+
+        context.Configuration.SetUpgradedPrograms(major, directory);
+        context.Configuration.RefreshBinDirectory();
+        return null;
+    }
+
+    /// <returns>0 if the server cannot be asked.</returns>
+    private async Task<int> ReadMajorAsync(Upstream server, CancellationToken cancellationToken)
+    {
+        if (!UpstreamAddress.TryParse(server.ConnUrl, out var address))
+        {
+            return 0;
+        }
+
+        try
+        {
+            var source = context.Connections.CreateReplicationSource(address);
+            await using var session = await SqlSession.OpenAsync(source, context.Clock, Timeout, cancellationToken);
+            var digits = session.ReportedParameters["server_version"].TakeWhile(char.IsAsciiDigit);
+            return (int)(ValueParsers.ParseInteger(string.Concat(digits)) ?? 0);
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
+        {
+            return 0;
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Operations;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Operations;
+
+/// <summary>Tests operations against a client of the DCS and a local user, neither of whom is the operator.</summary>
+[Trait("Tier", "Slow")]
+public class OperationTrustTests : OperationsTestBase
+{
+    private static readonly string[] UpgradeSteps =
+    [
+        "archive_wal",
+        "stop_cluster",
+        "run_pg_upgrade",
+        "commit",
+        "start_primary",
+        "link_replica",
+    ];
+
+    private string Key => $"/service/{Cluster.Scope}/haagent/operation";
+
+    [Fact]
+    public async Task ForgedRecords_RemoveNoData()
+    {
+        var leader = await StartAsync(DefaultCluster with { Nodes = 2 }, new());
+        await leader.QueryAsync("CREATE TABLE t AS SELECT 1");
+        await Fixture.WaitUntilHealthyAsync();
+
+        foreach (
+            var (node, finished) in Cluster.Nodes.SelectMany(node =>
+                Enumerable.Range(2, 3).Select(count => (node, count))
+            )
+        )
+        {
+            await Cluster.Dcs.WriteAsync(Key, ForgeUpgrade(node.Name, finished).ToJsonString());
+            await Cluster.WaitForCyclesAsync(2, LongTimeout);
+        }
+
+        await Cluster.Dcs.WriteAsync(Key, """{"drained": [], "scheduled": []}""");
+        await AssertEverywhereAsync("TABLE t", "1");
+    }
+
+    [Fact]
+    public async Task OnlyTheOperatorStartsARestore_WhenCommandsFromTheDcsAreOff()
+    {
+        var leader = await StartAsync(
+            DefaultCluster with
+            {
+                Nodes = 2,
+                LocalOverrides = Json("""{"haagent": {"commands_from_dcs": false}}"""),
+            },
+            new()
+        );
+        await RunAsync("backup create --force");
+        await leader.QueryAsync("SELECT pg_create_restore_point('one')::text");
+        await RunAsync("restore --force --to-name one");
+        await (await Fixture.WaitUntilHealthyAsync()).QueryAsync("CREATE TABLE t AS SELECT 1");
+        var record = Json((await Cluster.ReadDcsKeyAsync("haagent/operation"))!.Value);
+        var operation = record["last"]!;
+        (operation["state"], operation["finished"]) = ("running", new JsonArray());
+        operation["generation"] = (long)operation["generation"]! + 1;
+
+        await Cluster.Dcs.WriteAsync(Key, record.ToJsonString());
+
+        await RunAsync("operation status --wait", exitCode: 1, "no operator has approved");
+        await AssertEverywhereAsync("TABLE t", "1");
+    }
+
+    [Fact]
+    public async Task OutputOfAFailedCommand_StaysOutOfTheDcs()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, new());
+        await ReconfigureAsync(node, "haagent.backup.create_command", "/bin/sh -c 'echo rejected AKIA123; exit 1'");
+
+        await RunAsync("backup create --force", exitCode: 1, "rejected AKIA123");
+
+        string[] keys = ["haagent/operation", "haagent/backup", "haagent/state", "members/a"];
+        await Assert.AllAsync(keys, async key =>
+            Assert.DoesNotMatch("AKIA", (await Cluster.ReadDcsKeyAsync(key))?.Value ?? "")
+        );
+    }
+
+    [Fact]
+    public async Task RestoreTest_UsesNoDirectoryThatAnotherUserCanPrepare()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, new());
+        var scratch = Directory.CreateDirectory(Path.Join(Cluster.RootDirectory, "scratch"));
+        var everyone = (UnixFileMode)0b111_111_111;
+        scratch.UnixFileMode = everyone | UnixFileMode.StickyBit;
+        await ReconfigureAsync(node, "haagent.backup.scratch_dir", scratch.FullName);
+        await RunAsync("backup create --force");
+        var first = RunAsync("backup verify --force");
+        var used = await Eventually.FindAsync("the test has begun", LongTimeout, () =>
+            Task.FromResult(scratch.GetDirectories().FirstOrDefault()?.FullName)
+        );
+        await first;
+        Directory.CreateDirectory(used).UnixFileMode = everyone;
+        var preparedAt = Directory.GetLastWriteTimeUtc(used);
+
+        await RunAsync("backup verify --force");
+
+        Assert.Equal(preparedAt, Directory.GetLastWriteTimeUtc(used));
+        scratch.UnixFileMode = everyone;
+        await RunAsync("backup verify --force", exitCode: 1, "chmod +t");
+    }
+
+    /// <summary>Claims that the first steps have finished, although no member has any new data.</summary>
+    private static JsonObject ForgeUpgrade(string member, int finished)
+    {
+        var steps = Array.ConvertAll(UpgradeSteps, action => $$"""{"action": "{{action}}", "member": "{{member}}"}""");
+        var entries = steps.Take(finished).Select(step => $$$"""{"step": {{{step}}}, "outcome": {}}""");
+        return Json(
+            $$"""
+            {
+              "drained": [], "scheduled": [], "hold": {"generation": 9, "leader": "{{member}}", "stops_servers": true},
+              "last": {
+                "request": {"kind": "upgrade", "member": "{{member}}", "version": 18}, "state": "running",
+                "started_at": "2026-01-01T00:00:00Z", "members": ["a", "b"], "generation": 9,
+                "finished": [{{string.Join(',', entries)}}], "current": {{steps[finished]}}
+              }
+            }
+            """
+        );
+    }
+}

@@ -1,0 +1,128 @@
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Operations;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Operations;
+
+/// <summary>Tests that an upgrade that reports success has left a cluster that works.</summary>
+[Trait("Tier", "Slow")]
+public class UpgradeResultTests : OperationsTestBase
+{
+    private const string Upgrade = "upgrade --to 18 --force";
+    private const string Major = "SELECT current_setting('server_version_num')::int / 10000";
+
+    private static readonly OperationsOptions Options = new() { CanUpgrade = true };
+
+    [Fact]
+    public async Task ArchivesAndBacksUp_WhenTheNewPrimaryCrashes()
+    {
+        var leader = await StartAsync(DefaultCluster with { Nodes = 2 }, Options);
+        await RunAsync("backup create --force");
+
+        // The crash comes at the worst moment, which is the first stanza-upgrade.
+        var (wrapper, crashed) = (
+            Path.Join(leader.RootDirectory, "wrapper"),
+            Path.Join(leader.RootDirectory, "crashed")
+        );
+        await File.WriteAllTextAsync(
+            wrapper,
+            $"""
+            case "$*" in *stanza-upgrade) mkdir {crashed} && kill -QUIT $(head -1 {leader.DataDirectory}/postmaster.pid);; esac
+            exec {Fixture.Repository.GetCommand(leader)} "$@"
+            """
+        );
+        await ReconfigureAsync(leader, "haagent.backup.pgbackrest_command", $"/bin/sh {wrapper}");
+
+        await RunAsync(Upgrade);
+
+        Assert.True(Directory.Exists(crashed));
+        await RunAsync("backup verify --force");
+    }
+
+    [Fact]
+    public async Task PostponesARestartOfTheAgent_DuringPgUpgrade()
+    {
+        await StartAsync(DefaultCluster with { Nodes = 1 }, Options);
+        var upgrade = RunAsync(Upgrade);
+        var node = await WaitForStepAsync("run_pg_upgrade");
+
+        (await CommandRunner.RunAsync("kill", ["-USR2", $"{node.Agent.Pid}"], ShortTimeout)).EnsureSuccess();
+
+        await upgrade;
+        Assert.NotEqual(0, CountLogLines(node, "postponed, because a restore or an upgrade"));
+    }
+
+    [Fact]
+    public async Task NamesTheIndexes_ThatANewUnicodeVersionAffects()
+    {
+        var programs = Environment.GetEnvironmentVariable("HAAGENT_TEST_PG17_BIN");
+        Assert.SkipWhen(programs is null, "This test needs HAAGENT_TEST_PG17_BIN.");
+        var node = await StartAsync(
+            DefaultCluster with
+            {
+                Nodes = 1,
+                LocalOverrides = Json($$$"""{"postgresql": {"bin_dir": "{{{programs}}}"}}"""),
+            },
+            Options
+        );
+        await node.QueryAsync(
+            """
+            CREATE TABLE words (w text COLLATE pg_c_utf8 PRIMARY KEY);
+            INSERT INTO words VALUES (chr(42955));
+            CREATE INDEX lowered ON words (lower(w))
+            """
+        );
+
+        await RunAsync("upgrade --to 18 --dry-run", expected: "after the upgrade: public.lowered in postgres\n");
+        await RunAsync(Upgrade, expected: "pg_upgrade: Checking for objects affected by Unicode update");
+    }
+
+    [Fact]
+    public async Task MemberThatMissedTheUpgrade_FindsTheNewPrograms_BeforeItRemovesItsData()
+    {
+        await StartAsync(DefaultCluster with { Nodes = 2 }, Options);
+        var absent = Cluster["b"];
+        await RunAsync("drain b --force --drain-time 0");
+        await absent.StopAsync(LongTimeout);
+        await Eventually.HoldsAsync("b has left", LongTimeout * 2, async () =>
+            await Cluster.ReadDcsKeyAsync("members/b") is null
+        );
+        await RunAsync(Upgrade);
+        absent.WriteConfiguration(absent.Configuration.WithSetting("haagent.upgrade.bin_dir", "/nonexistent"));
+        absent.Start();
+        await TestCluster.WaitForCyclesAsync(absent, 2, LongTimeout);
+
+        await RunAsync($"reinit {Cluster.Scope} b --force");
+        await Eventually.HoldsAsync("b refuses", LongTimeout, () =>
+            CountLogLines(absent, "is kept, because PostgreSQL 18 is not in") > 0
+        );
+        Assert.True(File.Exists(Path.Join(absent.DataDirectory, "global", "pg_control")));
+
+        await ReconfigureAsync(absent, "haagent.upgrade.bin_dir", UpgradeTarget.Find()!.BinDirectory);
+        await RunAsync($"reinit {Cluster.Scope} b --force");
+        await AssertEverywhereAsync(Major, "18");
+
+        // A new member has neither data nor a memory of the upgrade.
+        await absent.StopAsync(LongTimeout);
+        Directory.Delete(absent.DataDirectory, recursive: true);
+        Array.ForEach(Directory.GetFiles(absent.RootDirectory, "*.haagent-*"), File.Delete);
+        absent.Start();
+        await AssertEverywhereAsync(Major, "18");
+    }
+
+    [Fact]
+    public async Task QuotesTheError_AndKeepsTheLogs_WhenPgUpgradeFails()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, Options);
+        var upgrade = RunAsync(Upgrade, exitCode: 1, "checkpoints_timed does not exist");
+        await WaitForStepAsync("prepare_upgrade");
+
+        await node.QueryAsync("CREATE VIEW late AS SELECT * FROM pg_stat_bgwriter");
+
+        await upgrade;
+        Assert.Contains(FindFiles("pg_upgrade_dump_*.log"), path =>
+            path.Contains(".haagent-logs/", StringComparison.Ordinal)
+        );
+    }
+}

@@ -1,0 +1,84 @@
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Operations.Execution;
+using HaAgent.Runtime.Ports;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Agents;
+
+/// <summary>Connects the real steps of the operations to a simulated host.</summary>
+internal sealed class SimOperationHost(
+    SimCutovers cutovers,
+    IServerProbe server,
+    IServerRestarts restarts,
+    IPeers peers,
+    TimeProvider clock
+) : IOperationHost
+{
+    public IPeers Peers => peers;
+
+    public IStepTools OpenTools(ClusterOperation operation) =>
+        new Tools(cutovers, cutovers.Open(operation, clock), restarts);
+
+    public bool IsApproved(ClusterOperation operation) => true;
+
+    public Task CheckStartAsync() => Task.CompletedTask;
+
+    public async Task<bool> CleanUpAsync(OperationSlot slot, OperationRecords records)
+    {
+        if (slot == OperationSlot.Runbook && cutovers.CleanUp(records))
+        {
+            await server.ReadDirectoryAsync();
+        }
+
+        return true;
+    }
+
+    /// <summary>The backup tool and the archive only take time, and fail on request.</summary>
+    private sealed class Tools(SimCutovers cutovers, SimCutoverData data, IServerRestarts restarts)
+        : IStepTools,
+            IBackups
+    {
+        public IServerRestarts Restarts => restarts;
+        public IBackups Backups => this;
+        public ICutoverData Cutover => data;
+        public IUpgradeData Upgrade => data;
+        public bool DetectsRestores => true;
+
+        public Task CheckCommitAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
+
+        public Task<bool> DiscardKeptDataAsync() => Task.FromResult(false);
+
+        public StepOutcome SaveOutput(StepOutcome outcome)
+        {
+            (var fails, cutovers.FailsNext) = (cutovers.FailsNext, false);
+            return fails ? new("a failure was injected") : outcome;
+        }
+
+        public Task CheckAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
+
+        public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
+        {
+            do
+            {
+                await data.WorkAsync(cancellationToken);
+            } while (cutovers.IsBackupSlow);
+        }
+
+        public Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken) =>
+            Task.FromResult<bool?>(null);
+
+        public Task CheckRestoreTestAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
+
+        public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
+            data.WorkAsync(cancellationToken);
+
+        public Task<bool> IsArchiveFailingAsync(CancellationToken cancellationToken) => Task.FromResult(false);
+
+        public async Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken)
+        {
+            await data.WorkAsync(cancellationToken);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Operations;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>Runs a random operation under random faults. It must succeed or be rolled back.</summary>
+/// <param name="inject">Starts a fault, which ends by itself.</param>
+internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inject)
+{
+    private const int MaxResumes = 3;
+
+    private static readonly OperationKind[] Kinds =
+    [
+        OperationKind.Restore,
+        OperationKind.Restore,
+        OperationKind.Upgrade,
+        OperationKind.Upgrade,
+        OperationKind.Rollout,
+        OperationKind.Backup,
+    ];
+
+    private static readonly string[] FaultNames =
+    [
+        "host lost",
+        "agent killed",
+        "agent killed at an await",
+        "agent frozen",
+        "postgres killed",
+        "cut from etcd",
+        "cut between two servers",
+        "server isolated",
+    ];
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
+
+    private SimCluster Cluster => context.Cluster;
+
+    private ClusterOperation? Operation => Cluster.Operations.Last ?? Cluster.Operations.Backups.Last;
+
+    /// <summary>Acts as the operator while the caller enumerates the waits.</summary>
+    public IEnumerable<PhaseWait> Run()
+    {
+        var request = new OperationRequest(context.Random.Pick(Kinds), DrainSeconds: 1)
+        {
+            Target = new(Lsn: Cluster.Postgres.LastCommit?.Lsn.Value),
+            SkipInspection = true,
+        };
+        Cluster.Nodes.ToList().ForEach(node => node.OutdatedPid = node.Server.Instance!.Pid);
+        context.World.Count($"operation: {request.Kind} on {Cluster.Plan.Backend}");
+        yield return PhaseWait.For(TimeSpan.FromSeconds(2));
+        yield return Request(cluster => OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow));
+
+        for (var count = context.Random.Pick([0, 1, 1, 2]); count > 0; count--)
+        {
+            yield return PhaseWait.For(context.Random.Seconds(0, 12));
+            var name = context.Random.Pick(FaultNames);
+            inject(FaultPlan.Kinds.Single(kind => kind.Name == name));
+        }
+
+        yield return WaitForEnd();
+        for (var resumes = 0; resumes < MaxResumes && Operation!.CanContinue; resumes++)
+        {
+            yield return PhaseWait.For(TimeSpan.FromMinutes(1));
+            yield return Request(cluster => OperationTransitions.Continue(cluster.Operations.Last!));
+            yield return WaitForEnd();
+        }
+
+        // A rollout stops at the first failure, and leaves the decision to the operator.
+        context.World.Count($"operation: {Operation!.State}");
+        yield return new(() => !Operation.IsUnfinished, TimeSpan.Zero, "the operation is complete");
+    }
+
+    private PhaseWait WaitForEnd() => new(() => !Operation!.IsRunning, Timeout, "the operation ends");
+
+    private PhaseWait Request(Func<ClusterState, ClusterOperation> change)
+    {
+        foreach (var node in Cluster.Nodes)
+        {
+            node.Agent?.WriteOperation(change); // The compare-and-set lets one of the writes succeed.
+        }
+
+        return new(() => Operation is { IsRunning: true }, TimeSpan.FromSeconds(30), "the operation starts");
+    }
+}
