@@ -157,12 +157,14 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
         && !seen.RunbookVersion.IsOlderThan(records.RunbookVersion);
 
     /// <summary>
-    /// Returns whether this member must write its copy of the state back. Only the leader does, because any other
-    /// member may remember a cluster that the operator has since removed.
+    /// Returns whether this member must write its copy of the state back. A replica may remember a cluster that
+    /// the operator has since removed, so it does so only if there is no leader and an operation needs the state.
     /// </summary>
     private bool IsStateLost(ClusterState cluster) =>
         slot == OperationSlot.Runbook
-        && cluster.LeaderName == member.Status.Name
+        && (
+            cluster.LeaderName == member.Status.Name || cluster is { IsUnlocked: true, Operations.Last.IsRunning: true }
+        )
         && RememberedState.Revision > cluster.Operations.State.Revision;
 
     private bool IsCleanUpDue(ClusterState cluster) =>
@@ -180,7 +182,6 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
             return;
         }
 
-        // The old data is put back before the hold ends, so that the HA loop finds it in place.
         (_cleanedAt, _nextCleanUpAt) = ((records.GetVersion(slot), records.StateVersion), Now + RetryDelay);
         var isClean = !IsReadable(cluster) || await host.CleanUpAsync(slot, records);
         if (!await UpdateStateAsync(cluster, cancellationToken) && isClean)

@@ -8,8 +8,6 @@ namespace HaAgent.Operations;
 /// <summary>The changes of an operation's state. The functions are pure.</summary>
 public static class OperationTransitions
 {
-    private const int MaxAttempts = 3;
-
     /// <summary>Also resumes an operation: the checks are repeated, and find less to do.</summary>
     public static ClusterOperation Start(ClusterState cluster, OperationRequest request, DateTimeOffset now)
     {
@@ -35,7 +33,7 @@ public static class OperationTransitions
             Healthy =
             [
                 .. from other in cluster.Members
-                where other.IsStreaming || (other.IsRunning && other.Name == cluster.LeaderName && !other.Tags.NoStream)
+                where other.IsStreaming || (other.IsRunning && other.Name == cluster.LeaderName)
                 select other.Name.Value,
             ],
 
@@ -97,7 +95,7 @@ public static class OperationTransitions
             return Record(operation, step, outcome);
         }
 
-        return StepType.Of(step).IsRetried && operation.Attempts + 1 < MaxAttempts
+        return StepType.Of(step).IsRetried && operation.Attempts + 1 < StepType.MaxAttempts
             ? operation with
             {
                 Current = null,
@@ -140,9 +138,7 @@ public static class OperationTransitions
             return Record(operation, next, new(obstacle));
         }
 
-        // The recovery may have taken hours, and the cluster still serves, so keep the copy for the operator.
-        var keepsCopy = operation.HasFinished(StepAction.Recover) && !operation.HasFinished(StepAction.StopCluster);
-        return operation is { IsCutover: true, IsCommitted: false } && !keepsCopy
+        return operation is { IsCutover: true, IsCommitted: false } && !MustKeepCopy(operation)
             ? operation with
             {
                 Failure = operation.Failure ?? new(obstacle),
@@ -178,6 +174,10 @@ public static class OperationTransitions
             };
     }
 
+    /// <summary>The recovery may have taken hours, and the cluster can still serve, so the operator decides.</summary>
+    private static bool MustKeepCopy(ClusterOperation operation) =>
+        operation.HasFinished(StepAction.Recover) && !operation.HasFinished(StepAction.StopCluster);
+
     private static bool CanRollBack(ClusterState cluster, ClusterOperation operation)
     {
         if (!operation.IsCommitted)
@@ -185,7 +185,7 @@ public static class OperationTransitions
             return operation.IsCutover && operation.IsUnfinished;
         }
 
-        // While the new data has a leader or a second copy, giving it up would lose commits without need.
+        // While the new data has a running primary or a second copy, giving it up would lose commits without need.
         var hasNewReplica = operation.Finished.Any(finished =>
             finished
                 is {
@@ -195,7 +195,7 @@ public static class OperationTransitions
         );
         var hasRollbackFailed =
             operation is { IsAborted: true, State: OperationState.Failed } or { Failure.Warning: not null };
-        return cluster.IsUnlocked && !hasNewReplica && !hasRollbackFailed;
+        return cluster.LeaderMember is not { IsRunning: true } && !hasNewReplica && !hasRollbackFailed;
     }
 
     private static ClusterOperation Record(ClusterOperation operation, OperationStep step, StepOutcome outcome) =>
@@ -211,10 +211,10 @@ public static class OperationTransitions
         var error = $"on {step.Member}, {outcome.Error}";
         switch (StepType.Of(step).OnFailure)
         {
-            case FailureEffect.RollBack when operation.IsCutover:
+            case FailureEffect.RollBack when operation.IsCutover && !MustKeepCopy(operation):
                 return operation with { Current = null, Failure = outcome with { Error = error } };
             case FailureEffect.Warn:
-            case FailureEffect.WarnUnlessCommitted when !operation.IsCommitted:
+            case FailureEffect.WarnUnlessCommitted when !operation.IsCommitted || operation.IsAborted:
                 return Record(operation, step, outcome with { Error = null, Warning = error });
             case FailureEffect.WarnUnlessCommitted when operation.Failure is { } cause:
                 // The operator needs the cause of the rollback more than the reason why it is impossible.

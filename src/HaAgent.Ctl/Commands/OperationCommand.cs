@@ -89,10 +89,11 @@ internal sealed class OperationCommand : CtlCommand
                 break;
             case ("abort", { CanAbort: true } open):
                 context.Terminal.WriteLine($"Status: {open.Describe()}");
+                var losesNewData = open.IsCommitted && OperationTransitions.Abort(cluster, open).IsRunning;
                 if (open.IsCommitted)
                 {
                     context.Terminal.WriteLine(
-                        OperationTransitions.Abort(cluster, open).IsRunning
+                        losesNewData
                             ? "Warning: This returns to the old data. Any commits on the new data are lost."
                             : "Warning: The cutover cannot be undone. This only leaves the remaining steps undone."
                     );
@@ -101,7 +102,7 @@ internal sealed class OperationCommand : CtlCommand
                 if (!args.Has(DryRunReport.Option))
                 {
                     await context.ConfirmAsync("Abort it?", "Nothing was changed.");
-                    await client.AbortAsync(open.Slot);
+                    await client.AbortAsync(open.Slot, acceptsLoss: losesNewData);
                 }
 
                 break;
@@ -110,12 +111,12 @@ internal sealed class OperationCommand : CtlCommand
         }
     }
 
-    /// <summary>Returns the operation that needs the operator's attention, or else the one that began last.</summary>
+    /// <summary>Returns the operation that needs the operator's attention, or else the operator's latest.</summary>
     private static ClusterOperation? Select(OperationRecords records) =>
         (records.Last, records.Backups.Last) switch
         {
             ({ CanAbort: true } runbook, _) => runbook,
-            (var runbook, { } backup) when backup.IsRunning || !(runbook?.StartedAt > backup.StartedAt) => backup,
-            var (runbook, _) => runbook,
+            ({ } runbook, { Schedule: null } manual) when manual.StartedAt > runbook.StartedAt => manual,
+            var (runbook, backup) => runbook ?? backup,
         };
 }

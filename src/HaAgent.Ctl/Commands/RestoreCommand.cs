@@ -84,14 +84,6 @@ internal sealed class RestoreCommand : CtlCommand
             && !args.Has(Inspect)
         )
         {
-            // With --force, a restore waits only if the restored data has a defect.
-            if (request.SkipInspection)
-            {
-                throw new CtlException(
-                    "The restored data has a defect, so the cluster keeps its present data. Run haagentctl operation abort and choose an earlier target, or accept the defect with haagentctl operation resume."
-                );
-            }
-
             await client.ContinueAsync(waiting, isDryRun: false);
         }
     }

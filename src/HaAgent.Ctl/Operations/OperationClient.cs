@@ -94,9 +94,10 @@ internal sealed class OperationClient(CtlContext context)
     }
 
     /// <exception cref="CtlException">The cluster is not as it was before the operation.</exception>
-    public async Task AbortAsync(OperationSlot slot)
+    public async Task AbortAsync(OperationSlot slot, bool acceptsLoss)
     {
-        var path = slot == OperationSlot.Backup ? "backup" : "operation";
+        var query = acceptsLoss ? "?accept_loss=true" : "";
+        var path = slot == OperationSlot.Backup ? "backup" : $"operation{query}";
         var aborted = await SendToAnyAsync(HttpMethod.Delete, path, null, OperationJson.Default.ClusterOperation);
         _printed.UnionWith(await DescribeProgressAsync(aborted));
         var ended = await WaitAsync(aborted);
@@ -196,6 +197,14 @@ internal sealed class OperationClient(CtlContext context)
         if (operation.State is OperationState.Failed or OperationState.Aborted or OperationState.RolledBack)
         {
             throw await DescribeFailureAsync(operation);
+        }
+
+        // With --force, a restore waits only if the restored data has a defect.
+        if (operation is { State: OperationState.Waiting, Request.SkipInspection: true })
+        {
+            throw new CtlException(
+                "The restored data has a defect, so the cluster keeps its present data. Run haagentctl operation abort and choose an earlier target, or accept the defect with haagentctl operation resume."
+            );
         }
 
         // The warnings may have scrolled out of sight, and several of them leave work for the operator.

@@ -20,7 +20,7 @@ public sealed record ClusterGeneration(long Number, string Leader, string System
 }
 
 /// <param name="Until">When the restore stopped the cluster.</param>
-public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until);
+public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until) : ExtensibleRecord;
 
 /// <summary>Forbids elections, repairs and starts while an operation replaces the data.</summary>
 /// <param name="Generation">A member that has reached this generation ignores the hold.</param>

@@ -23,8 +23,6 @@ public sealed record LastingState(string[] Drained, string[] OldDataOn, ClusterG
     /// <summary>Null if no operation has replaced the data.</summary>
     public ClusterGeneration? Generation { get; init; }
 
-    public override bool IsSupported() => base.IsSupported() && Revision is >= 0 and < long.MaxValue / 2;
-
     public bool IsDrained(NodeName member) => Drained.Contains(member.Value);
 
     public bool IsRevoked(long generation) => Array.Exists(Revoked, revoked => revoked.Number == generation);
@@ -32,7 +30,7 @@ public sealed record LastingState(string[] Drained, string[] OldDataOn, ClusterG
     public LastingState WithNextRevision(DateTimeOffset now) =>
         this with
         {
-            Revision = Math.Max(Revision + 1, now.ToUnixTimeMilliseconds()),
+            Revision = Math.Max(Math.Min(Revision, long.MaxValue - 1) + 1, now.ToUnixTimeMilliseconds()),
         };
 
     /// <summary>Returns the state with the higher revision, or this one if the revisions are equal.</summary>

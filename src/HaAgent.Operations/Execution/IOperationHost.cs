@@ -14,6 +14,9 @@ public interface IOperationHost
     /// <summary>Returns whether this member may discard data for the operation as it is now.</summary>
     bool IsApproved(ClusterOperation operation);
 
+    /// <summary>Withdraws the approval, so that a forged record cannot repeat the work.</summary>
+    void RevokeApproval(OperationSlot slot);
+
     /// <summary>Checks for the known faults that would keep PostgreSQL from starting again.</summary>
     /// <exception cref="StepFailedException">There is one.</exception>
     Task CheckStartAsync();

@@ -90,7 +90,11 @@ public sealed class LocalMember(
     }
 
     /// <summary>Returns null if the server is not, or has not remained, the primary.</summary>
-    public async Task<StepOutcome?> RunAsPrimaryAsync(Func<Task<StepOutcome>> work, CancellationToken cancellationToken)
+    public async Task<StepOutcome?> RunAsPrimaryAsync(
+        ClusterOperation operation,
+        Func<Task<StepOutcome>> work,
+        CancellationToken cancellationToken
+    )
     {
         await WaitAsync(
             "the primary does not respond",
@@ -106,9 +110,9 @@ public sealed class LocalMember(
         {
             return await work() with { Lsn = (await ProbeAsync(cancellationToken) ?? before).Position.Value };
         }
-        catch (Exception e) when (e is not OperationCanceledException)
+        catch (Exception e) when (e is not OperationCanceledException && !operation.IsCommitted)
         {
-            // A crash of the server says nothing about the work, so it does not count as a failed attempt.
+            // After a cutover, attempts are counted instead, because ANALYZE on a new version can cause a crash.
             if ((await ProbeAsync(cancellationToken))?.PostmasterStartTime != before.PostmasterStartTime)
             {
                 return null;

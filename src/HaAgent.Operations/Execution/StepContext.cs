@@ -44,7 +44,7 @@ internal sealed record StepContext(
 
     /// <inheritdoc cref="LocalMember.RunAsPrimaryAsync"/>
     public Task<StepOutcome?> RunAsPrimaryAsync(Func<Task<StepOutcome>> work) =>
-        Member.RunAsPrimaryAsync(work, Cancellation);
+        Member.RunAsPrimaryAsync(Operation, work, Cancellation);
 
     /// <summary>Sends a request in the operator's name. Returns false if the leader is no longer the given one.</summary>
     public Task<bool> RequestAsync(OperatorRequest request, NodeName leader) =>

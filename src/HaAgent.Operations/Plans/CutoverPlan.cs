@@ -119,7 +119,8 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
             // The step needs a member with the old data, and the replicas are rebuilt in the order of Followers.
             var withData = Followers.Where(name => Cluster.FindMember(new(name))?.Role != PostgresRole.Uninitialized);
             var other = withData.LastOrDefault() ?? Followers.LastOrDefault(NewPrimary);
-            yield return new(StepAction.RestoreKeys, IsUp(NewPrimary) ? NewPrimary : other);
+            var hasReverted = IsUp(NewPrimary) && Operation.GetOutcome(StepAction.Revert)?.Warning is null;
+            yield return new(StepAction.RestoreKeys, hasReverted ? NewPrimary : other);
         }
     }
 

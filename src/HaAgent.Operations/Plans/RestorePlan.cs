@@ -38,6 +38,11 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
         yield return "all commits after the target are discarded";
+        if (Cluster.Operations.Backups.Last is { IsRunning: true, Request.Kind: OperationKind.Backup })
+        {
+            yield return "the running backup may expire the one to restore; see haagentctl operation abort --backup";
+        }
+
         if (FindMissingMember(settings) is { } missing)
         {
             yield return $"{missing}. It will need haagentctl reinit when it returns";

@@ -12,6 +12,8 @@ internal sealed class BackUpNewDataStep : AfterCutoverStep
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
     {
+        var isLastAttempt = step.Operation.Attempts + 1 >= MaxAttempts;
+        var hadBackup = step.Operation.Finished.Any(finished => finished.Outcome.HasBackup);
         try
         {
             if (await step.Tools.Backups.HasBackupAsync(step.RequireGeneration(), step.Cancellation) == true)
@@ -23,7 +25,7 @@ internal sealed class BackUpNewDataStep : AfterCutoverStep
             var isIncremental = !step.IsUpgrade && step.Tools.Backups.DetectsRestores;
             return await BackupStep.BackUpAsync(step, isIncremental ? BackupType.Incr : BackupType.Full);
         }
-        catch (StepFailedException e) when (!step.Operation.Finished.Any(finished => finished.Outcome.HasBackup))
+        catch (StepFailedException e) when (isLastAttempt && !hadBackup)
         {
             return e.ToWarning("the cluster still has no backup");
         }

@@ -20,6 +20,7 @@ internal sealed class BackupStep : StepType
         {
             var mayExpire = step.Cluster.Operations.MayExpireBackups(step.Member.Clock.GetUtcNow());
             await step.Tools.Backups.CreateAsync(type, mayExpire, step.Cancellation);
+            step.Host.RevokeApproval(OperationSlot.Backup);
             return new();
         });
     }

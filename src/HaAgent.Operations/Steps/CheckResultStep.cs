@@ -15,20 +15,25 @@ internal sealed class CheckResultStep : StepType
 
     public override string Describe(string member) => "check that the cluster works";
 
-    internal override Task<StepOutcome?> ExecuteAsync(StepContext step) =>
-        step.RunAsPrimaryAsync(() => RunChecksAsync(step));
+    internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
+    {
+        if (step.Member.Status.Settings.Standby is not null)
+        {
+            return await RunChecksAsync(step, CheckReplicasAsync);
+        }
+
+        return await step.RunAsPrimaryAsync(() =>
+            RunChecksAsync(step, CheckWriteAsync, CheckArchiveAsync, CheckReplicasAsync, CheckBackupAsync)
+        );
+    }
 
     /// <summary>Runs every check, so that the operator learns all that works and all that does not.</summary>
-    private static async Task<StepOutcome> RunChecksAsync(StepContext step)
+    /// <param name="checks">Each returns what it has observed, or null if the cluster did not have that before.</param>
+    private static async Task<StepOutcome> RunChecksAsync(
+        StepContext step,
+        params Func<StepContext, Task<string?>>[] checks
+    )
     {
-        // A check returns what it has observed, or null if the cluster did not have that before.
-        Func<StepContext, Task<string?>>[] checks =
-        [
-            CheckWriteAsync,
-            CheckArchiveAsync,
-            CheckReplicasAsync,
-            CheckBackupAsync,
-        ];
         var (observed, failures) = (new List<string?>(), new List<StepOutcome>());
         foreach (var check in checks)
         {
@@ -76,8 +81,15 @@ internal sealed class CheckResultStep : StepType
     private static async Task<string?> CheckReplicasAsync(StepContext step)
     {
         const int MaxPolls = 60;
-        var expected = (step.Operation.Healthy ?? []).Except([step.Member.Status.Name.Value]).ToList();
-        var primary = await step.Member.ProbeAsync(step.Cancellation);
+
+        // A cutover has given new data to every member, also to one that was broken before.
+        var members = step.Operation.IsCutover ? step.Operation.Members : step.Operation.Healthy ?? [];
+        var expected = members
+            .Except([step.Member.Status.Name.Value])
+            .Where(name => step.Cluster.FindMember(new(name)) is not { Tags.NoStream: true })
+            .ToList();
+        var leader = await step.Member.ProbeAsync(step.Cancellation);
+        var target = leader is { InRecovery: true } ? leader.Replayed : leader?.Flushed;
         var missing = expected.ToHashSet();
         for (var poll = 0; missing.Count > 0 && poll < MaxPolls; poll++)
         {
@@ -85,13 +97,19 @@ internal sealed class CheckResultStep : StepType
             missing.ExceptWith((await step.PollOthersAsync()).Where(IsFollowing).Select(peer => peer.Name.Value));
         }
 
-        Require(missing.Count == 0, $"no WAL is streamed to {string.Join(", ", expected.Intersect(missing))}");
-        return expected.Count == 0 ? null : $"WAL is streamed to {string.Join(", ", expected)}";
+        Require(missing.Count == 0, $"replication to {string.Join(", ", expected.Intersect(missing))} does not work");
+        return expected.Count == 0 ? null : $"replication to {string.Join(", ", expected)} works";
 
-        // A WAL receiver also reports "streaming" during attempts that fail, so require new WAL.
         bool IsFollowing(PeerReading peer) =>
-            peer.Response is PeerResponse.Answered { IsStreaming: true } replica
-            && replica.Position >= primary?.Flushed;
+            peer.Response switch
+            {
+                // A WAL receiver also reports "streaming" during attempts that fail, so require new WAL.
+                PeerResponse.Answered { IsStreaming: true } replica => replica.Position >= target,
+
+                // A delayed replica starts to stream only when it has replayed the WAL that it already has.
+                PeerResponse.Answered { Tags.NoFailover: true } delayed => delayed.IsReplayingLocalWal,
+                _ => false,
+            };
     }
 
     private static async Task<string?> CheckBackupAsync(StepContext step)

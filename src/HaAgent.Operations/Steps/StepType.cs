@@ -6,6 +6,8 @@ namespace HaAgent.Operations.Steps;
 /// <summary>All that the agents know about one kind of step. See docs/adr/0068-cluster-operations.md.</summary>
 public abstract class StepType
 {
+    public const int MaxAttempts = 3;
+
     /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
     public virtual bool IsCheck => false;
 
@@ -122,7 +124,8 @@ public enum FailureEffect
     Warn,
 
     /// <summary>
-    /// Before the commit, the rollback continues, because the other members have all commits. Afterward it fails.
+    /// Before the commit, the rollback continues, because the other members have all commits. Afterward it fails,
+    /// unless the operator has accepted the loss of the new data.
     /// </summary>
     WarnUnlessCommitted,
 

@@ -1,3 +1,4 @@
+using HaAgent.Model.Operations;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
@@ -18,12 +19,20 @@ internal sealed class ArchiveReader(ServerContext context, string command, strin
     public string Directory => Path.Join(data, _name);
 
     /// <returns>Whether the file is now in <see cref="Directory"/>, under the name <paramref name="saveAs"/>.</returns>
+    /// <exception cref="StepFailedException">The archive cannot be read.</exception>
     public async Task<bool> FetchAsync(string file, string saveAs, CancellationToken cancellationToken)
     {
         UnixFileSystem.CreatePrivateDirectories(Directory);
         var script = WalArchiveCommands.ExpandPlaceholders(command, file, Path.Join(_name, saveAs));
         var shell = new Command("/bin/sh", ["-c", script]) { WorkingDirectory = data };
         var result = await context.Runner.RunAsync(shell, Timeout, cancellationToken);
+
+        // As for PostgreSQL, an ordinary exit code means that the file does not exist.
+        if (result.ExitCode is null or > 125)
+        {
+            throw new StepFailedException("the WAL archive cannot be read", result.ErrorSummary);
+        }
+
         return result.Succeeded && File.Exists(Path.Join(Directory, saveAs));
     }
 

@@ -13,7 +13,10 @@ public static class BackupSchema
     /// <value>the program, <c>--stanza</c> and <c>--config</c> in <c>archive_command</c></value>
     public static readonly Setting<string[]?> PgBackRest = Section.Optional("pgbackrest_command", CommandLine);
 
-    /// <summary>Replaces <c>pgbackrest backup</c>. <c>%t</c> is the type.</summary>
+    /// <summary>
+    /// Replaces <c>pgbackrest backup</c>. <c>%t</c> is the type, and <c>%e</c> is <c>--expire-auto</c> or
+    /// <c>--no-expire-auto</c>.
+    /// </summary>
     public static readonly Setting<string[]?> Create = Section.Optional("create_command", CommandLine);
 
     /// <summary>Replaces <c>pgbackrest info</c>.</summary>

@@ -140,7 +140,8 @@ public sealed partial class BackupTool : IBackups
         }
 
         await RunAsync(
-            Expand(custom, "%t", name) ?? [.. PgBackRest, $"--type={name}", .. options, ShowWarnings, "backup"],
+            Expand(Expand(custom, "%t", name), "%e", mayExpire ? "--expire-auto" : "--no-expire-auto")
+                ?? [.. PgBackRest, $"--type={name}", .. options, ShowWarnings, "backup"],
             LongTimeout,
             cancellationToken
         );

@@ -26,10 +26,9 @@ public sealed class LocalOperations
 
     public bool IsApproved(ClusterOperation operation) => GetApprovalFile(operation.Slot).Read() == Identify(operation);
 
-    /// <summary>Keeps a copy of an ended operation's record from starting it again.</summary>
-    public void RevokeEndedApproval(OperationSlot slot, ClusterOperation? last)
+    public void RevokeApproval(OperationSlot slot)
     {
-        if (last is not { IsOpen: true } && GetApprovalFile(slot) is { Exists: true } file)
+        if (GetApprovalFile(slot) is { Exists: true } file)
         {
             file.Remove();
         }

@@ -19,11 +19,7 @@ internal sealed partial class NewPrograms(ServerContext context, int major)
     public PostgresVersion Version => new(major * 10000);
 
     public string BinDirectory =>
-        field ??= new ProgramLocator(context).Find(
-            major,
-            PostgresVersion.OfDataDirectory(context.DataDirectory).Major,
-            out var problem
-        ) ?? throw new StepFailedException(problem);
+        field ??= new ProgramLocator(context).Find(major, out var problem) ?? throw new StepFailedException(problem);
 
     /// <summary>Creates an empty cluster that <c>pg_upgrade</c> accepts as the successor of the running one.</summary>
     /// <returns>The name of the bootstrap superuser.</returns>

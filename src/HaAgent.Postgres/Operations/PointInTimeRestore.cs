@@ -174,14 +174,16 @@ internal sealed class PointInTimeRestore : ICutoverData
         CancellationToken cancellationToken
     )
     {
-        // pgBackRest fetches WAL only for an existing data directory.
+        // pgBackRest fetches WAL only for a data directory with an intact control file.
         var data = _context.DataDirectory;
-        if (_target.Time is not { } time || backup.FirstWalPath is not { } first || !DataExchange.HasData(data))
+        var identifier = (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        var command = identifier == cluster.Initialize ? _tool.GetWalCommand(data) : null;
+        if (_target.Time is not { } time || backup.FirstWalPath is not { } first || command is null)
         {
             return null;
         }
 
-        using var archive = new ArchiveReader(_context, _tool.GetWalCommand(data) ?? "false", data);
+        using var archive = new ArchiveReader(_context, command, data);
         var result = await new CommitSearch(archive, GetTimeline(cluster), time).RunAsync(
             Path.GetFileName(first),
             await _tool.ListWalAsync(backup, cancellationToken),

@@ -32,6 +32,22 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
          WHERE indexrelid >= 16384 AND datname = current_database()
         """;
 
+    /// <summary>From version 18 on, text search and pg_trgm use the default provider instead of the C library.</summary>
+    private const string TextSearchIndexes = """
+        SELECT format('%s in %I', indexrelid::regclass, datname) FROM pg_index, pg_database d
+         WHERE datname = current_database() AND to_jsonb(d) ->> 'datlocprovider' IN ('b', 'i')
+           AND current_setting('server_version_num')::int < 180000 AND $1::int >= 18
+           AND indclass::oid[] && ARRAY(SELECT oid FROM pg_opclass WHERE opcname ~ '(tsvector|trgm)_ops$')
+        """;
+
+    /// <summary>A dump locks every table. The lock table can grow to somewhat less than twice its nominal size.</summary>
+    private const string DatabaseWithTooManyTables = """
+        SELECT current_database()::text, count(*) FROM pg_class WHERE relkind IN ('r', 'p')
+        HAVING count(*) > 1.5 * current_setting('max_locks_per_transaction')::int
+                 * (SELECT sum(setting::int) FROM pg_settings
+                     WHERE name ~ '^max_(connections|worker_processes|wal_senders|prepared_transactions)$')
+        """;
+
     /// <summary>Omitting the tablespaces keeps the copy out of the primary's directories.</summary>
     private static readonly string[] DumpOptions =
     [
@@ -51,6 +67,16 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
     /// <exception cref="StepFailedException">The new version cannot create the schema.</exception>
     public async Task<StepOutcome> RunAsync(CancellationToken cancellationToken)
     {
+        if (
+            await MajorUpgrade.QueryDatabasesAsync(context, [DatabaseWithTooManyTables], cancellationToken)
+            is [var large, ..]
+        )
+        {
+            throw new StepFailedException(
+                $"a dump of the {large[1]} tables in {large[0]} could exhaust the lock table; raise max_locks_per_transaction, and run haagentctl rollout"
+            );
+        }
+
         // In binary upgrade mode, the server accepts the old OIDs and starts no background worker.
         await server.StartAsync(programs.BinDirectory, cancellationToken, "-b -c fsync=off -c archive_mode=off");
         var databases = await MajorUpgrade.ListDatabasesAsync(context, cancellationToken);
@@ -152,7 +178,8 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
         await using var copy = await server.ConnectAsync(database, cancellationToken, user);
         await old.ExecuteAsync("SET search_path = pg_catalog");
         await copy.ExecuteAsync("SET search_path = pg_catalog");
-        var indexes = new SortedSet<string>(StringComparer.Ordinal);
+        var textSearch = await old.QueryAsync(TextSearchIndexes, $"{programs.Version.Major}");
+        var indexes = new SortedSet<string>(textSearch.Select(row => $"{row[0]}"), StringComparer.Ordinal);
         foreach (var use in (await old.QueryAsync(IndexCollations)).GroupBy(row => (row[1], row[2], row[3], row[4])))
         {
             var (collation, provider, usesUnicode, recorded) = use.Key;

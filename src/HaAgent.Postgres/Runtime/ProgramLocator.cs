@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.FileSystem;
@@ -10,7 +11,7 @@ using Npgsql;
 namespace HaAgent.Postgres.Runtime;
 
 /// <summary>Finds the programs of another major version than that of <c>postgresql.bin_dir</c>.</summary>
-internal sealed class ProgramLocator(ServerContext context)
+internal sealed partial class ProgramLocator(ServerContext context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
@@ -25,17 +26,11 @@ internal sealed class ProgramLocator(ServerContext context)
         "pg_rewind",
     ];
 
-    /// <param name="currentMajor">The version of the programs in use, whose path may contain that number.</param>
     /// <param name="problem">The cause and the remedy if the result is null.</param>
-    public string? Find(int major, int currentMajor, out string problem)
+    public string? Find(int major, out string problem)
     {
         var current = context.Configuration.BinDirectory;
-        string[] usual =
-        [
-            current.Replace($"{currentMajor}", "%v", StringComparison.Ordinal),
-            "/usr/lib/postgresql/%v/bin",
-            "/usr/pgsql-%v/bin",
-        ];
+        string[] usual = [VersionNumber().Replace(current, "%v"), "/usr/lib/postgresql/%v/bin", "/usr/pgsql-%v/bin"];
         var patterns = context.Options.UpgradeBinDirectory is { } configured ? [configured] : usual.Except([current]);
         var directories = patterns.Select(path => path.Replace("%v", $"{major}", StringComparison.Ordinal)).ToList();
         problem =
@@ -60,12 +55,18 @@ internal sealed class ProgramLocator(ServerContext context)
 
         // The old programs may have been uninstalled.
         var current = (await context.Binary.GetInfoAsync(cancellationToken))?.Version.Major ?? 0;
+        if (major > 0 && major < current)
+        {
+            // The upgrade to that version was rolled back.
+            context.Configuration.SetUpgradedPrograms(current, directory: null);
+        }
+
         if (major <= current)
         {
             return null;
         }
 
-        if (Find(major, current, out var problem) is not { } directory)
+        if (Find(major, out var problem) is not { } directory)
         {
             return problem;
         }
@@ -95,4 +96,7 @@ internal sealed class ProgramLocator(ServerContext context)
             return 0;
         }
     }
+
+    [GeneratedRegex(@"(?<!\d)[12]\d(?!\d)")]
+    private static partial Regex VersionNumber();
 }

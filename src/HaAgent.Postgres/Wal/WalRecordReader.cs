@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Wal;
 /// <param name="End">The LSN after the record and its padding. A segment switch ends with its segment.</param>
 internal sealed record WalRecord(Lsn Position, Lsn Previous, Lsn End, bool IsSwitch, bool IsShutdownCheckpoint)
 {
-    /// <summary>When the transaction was committed or prepared; null for any other kind of record.</summary>
+    /// <summary>The time of a commit, or of either phase of a prepared transaction; otherwise null.</summary>
     public DateTimeOffset? CommittedAt { get; init; }
 }
 
@@ -158,11 +158,15 @@ internal sealed class WalRecordReader(WalPageReader wal)
         const byte TransactionResourceManager = 1;
         const int Commit = 0x00,
             Prepare = 0x10,
-            CommitPrepared = 0x30;
+            CommitPrepared = 0x30,
+            AbortPrepared = 0x40;
         const byte OriginHeader = 253,
             ShortDataHeader = 255;
         var kind = record[16] & 0x70;
-        if (record[17] != TransactionResourceManager || kind is not (Commit or Prepare or CommitPrepared))
+        if (
+            record[17] != TransactionResourceManager
+            || kind is not (Commit or Prepare or CommitPrepared or AbortPrepared)
+        )
         {
             return null;
         }

@@ -19,6 +19,8 @@ namespace HaAgent.Operations;
 /// <summary>Starts, checks and aborts operations, for the clients that may change command settings.</summary>
 internal sealed class OperationEndpoints(OperationService service, FeatureContext agent) : IRestEndpoints
 {
+    private const string AcceptLoss = "accept_loss";
+
     public void Map(IEndpointRouteBuilder routes)
     {
         var requests = routes.MapGroup("").WithMetadata(new EndpointInput("""{"kind":"rollout"}"""));
@@ -26,7 +28,10 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         requests.MapPost("/check-operation", CheckAsync).DescribeJson("Run this member's check for an operation", 412);
         routes.MapPost("/list-backups", ListBackupsAsync).DescribeJson("The backups in the repository", 502);
         routes.MapPost("/resume-operation", ResumeAsync).DescribeJson("Continue a restore or an upgrade", 404, 409);
-        routes.MapDelete("/operation", AbortRunbookAsync).DescribeJson("Abort the operation", 404, 409);
+        routes
+            .MapDelete("/operation", AbortRunbookAsync)
+            .WithMetadata(new EndpointInput(Query: [AcceptLoss]))
+            .DescribeJson("Abort the operation", 404, 409);
         routes.MapDelete("/backup", AbortBackupAsync).DescribeJson("Abort the backup or the restore test", 404, 409);
         routes
             .MapPost("/approve-operation", ApproveAsync)
@@ -73,7 +78,14 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             return HttpReply.Text(404, "No operation is running or has failed");
         }
 
-        return await WriteAsync(request, cluster, OperationTransitions.Abort(cluster, operation));
+        // The new primary may have been lost after the operator was asked.
+        var aborted = OperationTransitions.Abort(cluster, operation);
+        return aborted is { IsCommitted: true, IsRollingBack: true } && request.Query[AcceptLoss] != "true"
+            ? HttpReply.Text(
+                409,
+                "An abort would now lose the commits on the new data. Confirm it again, or send accept_loss=true"
+            )
+            : await WriteAsync(request, cluster, aborted);
     }
 
     private async Task<HttpReply> ResumeAsync(HttpRequest request)

@@ -75,6 +75,8 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
         }
     }
 
+    public void RevokeApproval(OperationSlot slot) => Local.RevokeApproval(slot);
+
     /// <summary>Executes a check for a dry run.</summary>
     public async Task<StepOutcome?> CheckAsync(
         ClusterState cluster,
@@ -113,7 +115,11 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
     {
         try
         {
-            Local.RevokeEndedApproval(slot, records.GetLast(slot));
+            if (records.GetLast(slot) is not { IsOpen: true })
+            {
+                RevokeApproval(slot);
+            }
+
             if (slot == OperationSlot.Runbook)
             {
                 return await CleanUpCutoversAsync(records);

@@ -117,6 +117,7 @@ public sealed class DataExchangeTests : IAsyncLifetime
 
     /// <summary>A forged record can make the agent call these methods in any order, and the agent can die in each.</summary>
     [Fact]
+    [Trait("Tier", "Slow")]
     public async Task RandomCalls_NeverRemoveTheLastCopy()
     {
         for (var seed = 0; seed < 200; seed++)

@@ -22,6 +22,8 @@ internal sealed class SimOperationHost(
 
     public bool IsApproved(ClusterOperation operation) => true;
 
+    public void RevokeApproval(OperationSlot slot) { }
+
     public Task CheckStartAsync() => Task.CompletedTask;
 
     public async Task<bool> CleanUpAsync(OperationSlot slot, OperationRecords records)
