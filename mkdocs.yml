@@ -79,7 +79,8 @@ nav:
       - Standby clusters: operate/standby-clusters.md
       - Several data centers: operate/sites.md
       - Backups: operate/backup.md
-      - Restores: operate/restore.md
+      - Point-in-time restore: operate/point-in-time-restore.md
+      - Other restores: operate/restore.md
       - DCS outages: operate/etcd-outages.md
       - Change the DCS: operate/change-dcs.md
       - Many clusters on one etcd: operate/fleet.md

@@ -126,8 +126,6 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
         StepOutcome? outcome;
         try
         {
-            await step.DelayAsync(operation.Attempts > 0 ? RetryDelay : TimeSpan.Zero);
-
             // The HA loop must know the hold and the generation before the step relies on them.
             await step.WaitAsync("the agent cannot read the DCS", status => HasSeen(status, records));
             await member.WaitAsync(
@@ -296,7 +294,10 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
 
         if (plan.FindObstacle() is not { } obstacle)
         {
-            return OperationTransitions.BeginStep(operation, plan.NextStep);
+            // By the last attempt, the lock of a leader that has caused the failures has expired.
+            var delay = operation.Attempts > 1 ? member.Status.Settings.Ttl : RetryDelay;
+            var isBackingOff = operation.Attempts > 0 && unchangedFor < delay;
+            return isBackingOff ? null : OperationTransitions.BeginStep(operation, plan.NextStep);
         }
 
         return unchangedFor >= plan.ObstacleTimeout

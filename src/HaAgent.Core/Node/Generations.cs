@@ -39,15 +39,24 @@ internal static class Generations
             return null;
         }
 
-        // The member that created the data may have installed it without saving its node record.
-        return all.Where(revoked =>
-                revoked.Number == view.State.Data.Record.Generation || revoked.Leader == view.Self.Value
-            )
-            .Where(revoked => revoked.SystemIdentifier == directory.SystemIdentifier)
-            .FirstOrDefault(revoked =>
-                revoked.SystemIdentifier != cluster.Initialize
-                || revoked.Timeline == directory.Checkpoint.Timeline.Value
-            );
+        return Array.Find(all, HasDataOf);
+
+        bool HasDataOf(ClusterGeneration revoked)
+        {
+            if (revoked.SystemIdentifier != directory.SystemIdentifier)
+            {
+                return false;
+            }
+
+            // A member that has joined the generation may have been promoted again since. The one that has created
+            // the data may have installed it without saving its node record.
+            var isUpgrade = revoked.SystemIdentifier != cluster.Initialize;
+            var (timeline, record) = (directory.Checkpoint.Timeline.Value, view.State.Data.Record);
+            var isJustInstalled = timeline == revoked.Timeline && record.ClusterTimeline.Value < timeline;
+            return revoked.Number == record.Generation
+                ? isUpgrade || timeline >= revoked.Timeline
+                : revoked.Leader == view.Self.Value && (isUpgrade || isJustInstalled);
+        }
     }
 
     /// <summary>Returns whether a running restore or upgrade has begun to stop the servers.</summary>

@@ -45,7 +45,7 @@ internal sealed class OperationClient(CtlContext context)
         }
 
         var plan = OperationPlan.For(cluster, await RunChecksAsync(cluster, operation));
-        PrintPlan(plan, settings);
+        PrintPlan(plan, plan.FindWarnings(settings));
         if (isDryRun)
         {
             Print("This was a dry run. Nothing was changed.");
@@ -68,10 +68,9 @@ internal sealed class OperationClient(CtlContext context)
     public async Task ContinueAsync(ClusterOperation operation, bool isDryRun)
     {
         var cluster = await ReadAsync();
-        PrintPlan(
-            OperationPlan.For(cluster, OperationTransitions.Continue(operation)),
-            ClusterConfig.From(cluster).Settings ?? HaSettings.Default
-        );
+        var plan = OperationPlan.For(cluster, OperationTransitions.Continue(operation));
+        var settings = ClusterConfig.From(cluster).Settings ?? HaSettings.Default;
+        PrintPlan(plan, operation.IsCommitted ? [] : plan.FindWarnings(settings));
         if (!isDryRun)
         {
             await context.ConfirmAsync(
@@ -346,9 +345,9 @@ internal sealed class OperationClient(CtlContext context)
         return operation;
     }
 
-    private void PrintPlan(OperationPlan plan, HaSettings settings)
+    private void PrintPlan(OperationPlan plan, IEnumerable<string> warnings)
     {
-        foreach (var warning in plan.FindWarnings(settings))
+        foreach (var warning in warnings)
         {
             Print($"  warning  {warning}");
         }

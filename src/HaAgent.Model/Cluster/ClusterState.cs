@@ -97,13 +97,7 @@ public sealed record ClusterState
     /// a timeline that a member has reserved for a promotion but not yet started.
     /// </summary>
     public Timeline HighestTimeline =>
-        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline, HighestRevokedTimeline);
-
-    /// <summary>The timeline of the last restore that was rolled back. A lost member may still have its WAL.</summary>
-    private Timeline HighestRevokedTimeline =>
-        Timeline.FromInput(
-            Operations.State.Revoked.LastOrDefault(revoked => revoked.SystemIdentifier == Initialize)?.Timeline
-        );
+        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
 
     /// <summary>The timeline of the last primary, even if it has not written <c>/history</c>.</summary>
     public Timeline LastPrimaryTimeline => Timeline.Max(ClusterTimeline, Status.Timeline);

@@ -81,7 +81,13 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
     {
         // A write comes first, because the deletion of the newest key would look like a rollback of the DCS.
         yield return (DcsRecord.Initialize, keys.Initialize, cluster.InitializeVersion);
-        yield return (DcsRecord.Timelines, keys.Timelines, cluster.Timelines.Version);
+
+        // A lost member or the archive may have the timelines of a restore that is undone, so their IDs stay reserved.
+        var undoesRestore = operation is { Request.Kind: OperationKind.Restore, IsCommitted: true };
+        var timelines = undoesRestore
+            ? TimelineNumbersRecord.Write(TimelineNumbers.None with { Highest = cluster.HighestTimeline })
+            : keys.Timelines;
+        yield return (DcsRecord.Timelines, timelines, cluster.Timelines.Version);
         if (keys.Sync is not null)
         {
             yield return (DcsRecord.Sync, keys.Sync, cluster.Sync.Version);
@@ -90,7 +96,7 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
         yield return (DcsRecord.Status, keys.Status, null);
 
         // A restore continues the history, but its primary may have added a timeline that the rollback abandons.
-        if (operation.Request.Kind == OperationKind.Upgrade || operation.IsCommitted)
+        if (operation.Request.Kind == OperationKind.Upgrade || undoesRestore)
         {
             yield return (DcsRecord.History, null, null);
         }

@@ -5,17 +5,18 @@ namespace HaAgent.Postgres.Operations;
 /// <summary>Selects the lines of a program's log that explain its failure.</summary>
 internal static partial class LogExcerpt
 {
-    private const int MaxErrors = 4;
-    private const int MaxLastLines = 10;
+    private const int MaxLines = 12;
 
-    /// <summary>Returns the last lines, and before them the errors, which a long statement may follow.</summary>
+    /// <summary>Returns the errors with their context, or the last lines if there are no errors.</summary>
     public static string Quote(IEnumerable<string> log)
     {
         var lines = log.Select(line => line.Trim().Replace('\t', ' ')).Where(line => line.Length > 0).ToList();
-        var errors = lines.SkipLast(MaxLastLines).Where(line => Error().IsMatch(line)).TakeLast(MaxErrors);
-        return string.Join('\n', errors.Concat(lines.TakeLast(MaxLastLines)));
+        var errors = lines.FindAll(Error().IsMatch);
+        return string.Join('\n', (errors.Count > 0 ? errors : lines).TakeLast(MaxLines));
     }
 
-    [GeneratedRegex(@"\b(ERROR|FATAL|PANIC|error): (?!.*the database system is)")]
+    [GeneratedRegex(
+        @"\b(ERROR|FATAL|PANIC|error|CONTEXT): (?!.*the database system is)|from TOC entry|last completed transaction"
+    )]
     private static partial Regex Error();
 }

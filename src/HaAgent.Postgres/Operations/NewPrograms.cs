@@ -125,7 +125,14 @@ internal sealed partial class NewPrograms(ServerContext context, int major)
         var reports = output.Split(['"', ' ', '\n']).Where(word => Path.GetExtension(word) is ".txt" or ".log");
         var report = reports.Select(name => Path.GetFullPath(name, work)).LastOrDefault(File.Exists);
         var text = LogExcerpt.Quote(output.Split('\n').Where(line => !line.EndsWith(" ok", StringComparison.Ordinal)));
-        return report is null ? text : $"{text}\n{LogExcerpt.Quote(File.ReadLines(report))}";
+        if (report is null)
+        {
+            return text;
+        }
+
+        // A log explains a failure by itself, but a report only lists the objects that the output refers to.
+        var excerpt = LogExcerpt.Quote(File.ReadLines(report));
+        return Path.GetExtension(report) == ".log" ? excerpt : $"{text}\n{excerpt}";
     }
 
     /// <summary>Matches a line with a warning, and its explanation up to the next line with a status.</summary>

@@ -30,6 +30,9 @@ internal sealed class PointInTimeRestore : ICutoverData
     private readonly RestoredServer _restored;
     private readonly bool _isInspected;
 
+    /// <summary>The time of the commit at which the recovery stops. PostgreSQL reports only the one before it.</summary>
+    private DateTimeOffset? _finalCommitAt;
+
     public PointInTimeRestore(ServerContext context, BackupTool tool, ClusterOperation operation)
     {
         (_context, _tool, _target) = (context, tool, operation.Request.Target ?? new());
@@ -235,6 +238,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             // Not every tool reports where its backups end.
             if (hasPaused || !_server.Log.Contains("before consistent recovery point", StringComparison.Ordinal))
             {
+                _finalCommitAt = commit.CommittedAt;
                 return hasPaused;
             }
         }
@@ -319,7 +323,9 @@ internal sealed class PointInTimeRestore : ICutoverData
         DateTimeOffset? lastCommit = row[1] is long micros
             ? DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(micros)
             : null;
-        var commit = lastCommit is { } at ? $", and its last commit is from {_target.Format(at)}" : "";
+        var commit = (_finalCommitAt ?? lastCommit) is { } at
+            ? $", and its last commit is from {_target.Format(at)}"
+            : "";
         var databases = new RestoredDatabases(_server, session, cancellationToken);
         var defects = await databases.FindDefectsAsync();
         if (lastCommit > _target.Time)

@@ -158,7 +158,16 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
             await programs.RunAsync(
                 "pg_restore",
                 server.Data,
-                [.. Target, .. replace, "--create", "--exit-on-error", "--no-tablespaces", $"--dbname={other}", "dump"],
+                [
+                    .. Target,
+                    .. replace,
+                    "--create",
+                    "--exit-on-error",
+                    "--verbose", // This names the object that has failed.
+                    "--no-tablespaces",
+                    $"--dbname={other}",
+                    "dump",
+                ],
                 cancellationToken
             );
         }

@@ -71,6 +71,7 @@ internal sealed partial class ProgramLocator(ServerContext context)
             return problem;
         }
 
+        context.Warn($"postgresql.bin_dir lacks the cluster's version {major}, so {directory} is used instead");
         context.Configuration.SetUpgradedPrograms(major, directory);
         context.Configuration.RefreshBinDirectory();
         return null;

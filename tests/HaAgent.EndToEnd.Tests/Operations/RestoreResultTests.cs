@@ -51,7 +51,7 @@ public class RestoreResultTests : OperationsTestBase
     public async Task LeavesNoLinkOfADroppedTablespace()
     {
         var node = await StartWithBackupAsync(options: new() { UseTablespace = true });
-        await node.QueryAsync("DROP TABLE t; ALTER DATABASE postgres RESET default_tablespace");
+        await node.QueryAsync("DROP SCHEMA public CASCADE; ALTER DATABASE postgres RESET default_tablespace");
         await node.QueryAsync("DROP TABLESPACE space");
         await node.QueryAsync(RestorePoint);
 
@@ -98,7 +98,7 @@ public class RestoreResultTests : OperationsTestBase
     [Fact]
     public async Task FailsAndCanBeResumed_WhenNoBackupFollows()
     {
-        var node = await StartWithBackupAsync();
+        var node = await StartWithBackupAsync(new() { Nodes = 1, UseWitness = false });
         await node.QueryAsync(RestorePoint);
         await ReconfigureAsync(node, "haagent.backup.create_command", "/bin/true");
 
@@ -152,6 +152,7 @@ public class RestoreResultTests : OperationsTestBase
         var restore = RunAsync(Restore, exitCode: 1);
         await WaitForStepAsync("end_recovery");
         await Cluster.KillHostAndRevokeLeaseAsync(survivor);
+        await Eventually.HoldsAsync("the restored server runs", LongTimeout * 2, lost.IsWritableAsync);
         await Eventually.HoldsAsync("the new timeline is archived", LongTimeout * 2, () =>
             Directory.GetFiles(Fixture.Repository.ArchiveDirectory, "*.history", SearchOption.AllDirectories) is [_]
         );

@@ -85,9 +85,7 @@ public class UpgradeResultTests : OperationsTestBase
         var absent = Cluster["b"];
         await RunAsync("drain b --force --drain-time 0");
         await absent.StopAsync(LongTimeout);
-        await Eventually.HoldsAsync("b has left", LongTimeout * 2, async () =>
-            await Cluster.ReadDcsKeyAsync("members/b") is null
-        );
+        await Cluster.ExpireLeaseAsync(absent);
         await RunAsync(Upgrade);
         absent.WriteConfiguration(absent.Configuration.WithSetting("haagent.upgrade.bin_dir", "/nonexistent"));
         absent.Start();
@@ -101,6 +99,7 @@ public class UpgradeResultTests : OperationsTestBase
 
         await ReconfigureAsync(absent, "haagent.upgrade.bin_dir", UpgradeTarget.Find()!.BinDirectory);
         await RunAsync($"reinit {Cluster.Scope} b --force");
+        await RunAsync("undrain b --force");
         await AssertEverywhereAsync(Major, "18");
 
         // A new member has neither data nor a memory of the upgrade.

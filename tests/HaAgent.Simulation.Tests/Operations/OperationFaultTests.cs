@@ -207,7 +207,7 @@ public class OperationFaultTests
             run.PowerOff(primary);
             run.RunFor(400);
             Assert.Null(run.Cluster.Leader);
-            run.Abort();
+            run.Abort(acceptsLoss: true);
             run.RunUntil(() => run.Cluster.LeaderNode is { Server.IsWritable: true });
 
             // The operator has accepted the loss of the commits that only the new primary has.
@@ -256,7 +256,7 @@ public class OperationFaultTests
                 run.Cluster.Etcd.Members.ToList().ForEach(run.Cluster.StartEtcd);
                 break;
             case Fault.Abort:
-                run.Abort();
+                run.Abort(acceptsLoss: false);
                 run.Resume();
                 break;
             case Fault.FailStep:

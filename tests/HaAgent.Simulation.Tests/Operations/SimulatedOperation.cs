@@ -77,12 +77,14 @@ internal sealed class SimulatedOperation
         return Executor;
     }
 
-    public void Abort() =>
+    public void Abort(bool acceptsLoss) =>
         RunUntil(
             () => Operation.IsAborted || !Operation.IsOpen,
             cluster =>
                 cluster.Operations.Last is { IsOpen: true, IsAborted: false } last
-                    ? OperationTransitions.Abort(cluster, last)
+                && OperationTransitions.Abort(cluster, last) is var aborted
+                && (acceptsLoss || aborted is not { IsCommitted: true, IsRollingBack: true })
+                    ? aborted
                     : null
         );
 
