@@ -95,7 +95,11 @@ public static class OperationTransitions
             return Record(operation, step, outcome);
         }
 
-        return StepType.Of(step).IsRetried && operation.Attempts + 1 < StepType.MaxAttempts
+        // The final check is expected to fail after another step has, so do not keep the operator waiting for it.
+        var isExpected =
+            step.Action == StepAction.CheckResult
+            && operation.Finished.Any(finished => finished.Outcome.Error is not null);
+        return StepType.Of(step).IsRetried && !isExpected && operation.Attempts + 1 < StepType.MaxAttempts
             ? operation with
             {
                 Current = null,

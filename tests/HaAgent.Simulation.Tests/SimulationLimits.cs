@@ -16,7 +16,7 @@ internal static class SimulationLimits
     /// </summary>
     public static int MaxSeeds { get; } = ReadVariable("HAAGENT_SIM_SEEDS", 1);
 
-    /// <summary>The number of runs for each step of an operation and each fault. There are 20 combinations.</summary>
+    /// <summary>The number of runs for each step of an operation and each fault. There are 40 combinations.</summary>
     public static int RunsPerStep { get; } = ReadVariable("HAAGENT_SIM_OPERATION_RUNS", 2);
 
     private static int ReadVariable(string variable, int defaultValue) =>

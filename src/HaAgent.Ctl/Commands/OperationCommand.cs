@@ -3,6 +3,7 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Operations;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Operations;
 

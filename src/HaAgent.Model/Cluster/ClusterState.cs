@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 

@@ -6,7 +6,7 @@ namespace HaAgent.Model.Operations;
 
 /// <summary>Work that the agents carry out step by step. See docs/adr/0068-cluster-operations.md.</summary>
 /// <param name="Members">The members at the start. A member that joins later takes no part.</param>
-/// <param name="Finished">The steps that have ended. One with an error is repeated when the operation is resumed.</param>
+/// <param name="Finished">The steps that have ended. One with an error is repeated by a resume.</param>
 /// <param name="Current">The step in progress, or the one at which the operation has stopped.</param>
 /// <param name="Failure">
 /// Null unless the operation has failed. If it is still running, it rolls back, and a warning states what blocks that.

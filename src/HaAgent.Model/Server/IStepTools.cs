@@ -15,7 +15,9 @@ public interface IStepTools
 
     IUpgradeData Upgrade { get; }
 
-    /// <summary>Commits a write on a new connection, and waits for the synchronous standbys as a client would.</summary>
+    /// <summary>
+    /// Commits a write on a new connection, and waits for the synchronous standbys as a client would.
+    /// </summary>
     Task CheckCommitAsync(CancellationToken cancellationToken);
 
     /// <summary>Deletes the data that restores have kept, and returns whether there was any.</summary>

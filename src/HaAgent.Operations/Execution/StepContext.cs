@@ -46,7 +46,9 @@ internal sealed record StepContext(
     public Task<StepOutcome?> RunAsPrimaryAsync(Func<Task<StepOutcome>> work) =>
         Member.RunAsPrimaryAsync(Operation, work, Cancellation);
 
-    /// <summary>Sends a request in the operator's name. Returns false if the leader is no longer the given one.</summary>
+    /// <summary>
+    /// Sends a request in the operator's name. Returns false if the leader is no longer the given one.
+    /// </summary>
     public Task<bool> RequestAsync(OperatorRequest request, NodeName leader) =>
         Member.RequestAsync(request with { Origin = Operation.Origin ?? RequestOrigin.Unknown }, leader, Cancellation);
 
@@ -60,7 +62,9 @@ internal sealed record StepContext(
         return Host.Peers.PollAsync([.. others], Candidates.PollTimeout, Cancellation);
     }
 
-    /// <summary>Waits until the server has stopped and the HA loop may not start it. Returns the data directory.</summary>
+    /// <summary>
+    /// Waits until the server has stopped and the HA loop may not start it. Returns the data directory.
+    /// </summary>
     public async Task<DataDirectory> WaitUntilHeldAsync()
     {
         await WaitAsync("PostgreSQL does not stop", status =>

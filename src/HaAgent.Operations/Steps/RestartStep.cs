@@ -54,9 +54,12 @@ internal abstract class RestartStep : StepType
             await step.Member.DrainReadsAsync(step.Operation.Request.DrainSeconds, step.Cancellation);
         }
 
-        return await step.RequestAsync(CreateRequest(leader), leader)
-            ? await CheckAppliedAsync(step, before.Pending, IsForLeader ? null : pendingOnLeader)
-            : null;
+        if (!await step.RequestAsync(CreateRequest(leader), leader))
+        {
+            return null;
+        }
+
+        return await CheckAppliedAsync(step, before.Pending, IsForLeader ? null : pendingOnLeader);
     }
 
     protected abstract OperatorRequest CreateRequest(NodeName leader);

@@ -42,7 +42,7 @@ public abstract class StepType
             StepAction.CheckRestart => new CheckRestartStep(),
             StepAction.RestartReplica => new RestartReplicaStep(),
             StepAction.RestartLeader => new RestartLeaderStep(),
-            StepAction.Switchover => new SwitchoverStep(),
+            StepAction.Switchover => new RestartBySwitchoverStep(),
             StepAction.StepDown => new StepDownStep(),
             StepAction.LeaveService => new LeaveServiceStep(),
             StepAction.CatchUp => new CatchUpStep(),

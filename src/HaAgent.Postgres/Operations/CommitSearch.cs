@@ -70,13 +70,14 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
         {
             while (position < segment + wal.Size)
             {
-                if (reader.Read(new(position)) is { } record)
+                var record = reader.Read(new(position));
+                if (record?.CommittedAt > target)
                 {
-                    if (record.CommittedAt > target)
-                    {
-                        return new(last, IsComplete: true);
-                    }
+                    return new(last, IsComplete: true);
+                }
 
+                if (record is not null)
+                {
                     (last, position) = (record.CommittedAt is null ? last : record, record.End.Value);
                 }
                 else if (position % wal.PageSize == 0 && wal.ReadPage(position) is { ContinuesRecord: true } page)
@@ -106,7 +107,9 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
         return new(last, IsComplete: false);
     }
 
-    /// <summary>Fetches a segment from the timeline that has completed it, under the name that the reader uses.</summary>
+    /// <summary>
+    /// Fetches a segment from the timeline that has completed it, under the name that the reader uses.
+    /// </summary>
     private async Task<bool> FetchAsync(WalPageReader wal, ulong segment, CancellationToken cancellationToken)
     {
         var source = _history

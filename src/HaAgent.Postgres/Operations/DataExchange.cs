@@ -77,7 +77,9 @@ internal sealed class DataExchange(ServerContext context, long generation)
     /// <summary>Whether the complete new data is in <see cref="New"/>, or has moved to the data directory.</summary>
     public bool HasNewData => IsInstalled ? HasData(Live) : IsUnusedNewData(New);
 
-    /// <summary>Whether the new data has been in the data directory, and may have changed the files it shares.</summary>
+    /// <summary>
+    /// Whether the new data has been in the data directory, and may have changed the files it shares.
+    /// </summary>
     private bool IsInstalled => File.Exists(MovedMarker) && File.Exists(ReadyMarker) && !HasData(New);
 
     /// <summary>Whether any of the old data is outside the data directory. It may have been damaged before.</summary>

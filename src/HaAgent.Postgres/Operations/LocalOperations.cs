@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Runtime;
@@ -21,7 +22,9 @@ public sealed class LocalOperations
     /// <inheritdoc cref="StepLogs.Read"/>
     public string? ReadOutput(long id) => new StepLogs(_context).Read(id);
 
-    /// <summary>Records that an authorized client of the REST API, or the local schedule, wants the operation.</summary>
+    /// <summary>
+    /// Records that an authorized client of the REST API, or the local schedule, wants the operation.
+    /// </summary>
     public void Approve(ClusterOperation operation) => GetApprovalFile(operation.Slot).Write(Identify(operation));
 
     public bool IsApproved(ClusterOperation operation) => GetApprovalFile(operation.Slot).Read() == Identify(operation);

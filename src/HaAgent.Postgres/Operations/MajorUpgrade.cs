@@ -31,7 +31,9 @@ internal sealed class MajorUpgrade(
     /// <summary>Holds the name of the bootstrap superuser, which cannot be queried after the shutdown.</summary>
     private string UserFile => Path.Join(_exchange.Root, "user");
 
-    /// <summary>Returns the databases that accept connections. A limit of -2 marks one that is partly dropped.</summary>
+    /// <summary>
+    /// Returns the databases that accept connections. A limit of -2 marks one that is partly dropped.
+    /// </summary>
     public static async Task<List<string>> ListDatabasesAsync(
         ServerContext context,
         CancellationToken cancellationToken

@@ -30,7 +30,9 @@ internal sealed class PointInTimeRestore : ICutoverData
     private readonly RestoredServer _restored;
     private readonly bool _isInspected;
 
-    /// <summary>The time of the commit at which the recovery stops. PostgreSQL reports only the one before it.</summary>
+    /// <summary>
+    /// The time of the commit at which the recovery stops. PostgreSQL reports only the one before it.
+    /// </summary>
     private DateTimeOffset? _finalCommitAt;
 
     public PointInTimeRestore(ServerContext context, BackupTool tool, ClusterOperation operation)
@@ -170,7 +172,9 @@ internal sealed class PointInTimeRestore : ICutoverData
     private Timeline GetTimeline(ClusterState cluster) =>
         _target.Timeline > 0 ? new(_target.Timeline) : cluster.LastPrimaryTimeline;
 
-    /// <summary>Returns a clause on the last commit before a target time; null if that cannot be found quickly.</summary>
+    /// <summary>
+    /// Returns a clause on the last commit before a target time; null if that cannot be found quickly.
+    /// </summary>
     private async Task<string?> DescribeLastCommitAsync(
         ClusterState cluster,
         BackupInfo backup,

@@ -32,7 +32,9 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
          WHERE indexrelid >= 16384 AND datname = current_database()
         """;
 
-    /// <summary>From version 18 on, text search and pg_trgm use the default provider instead of the C library.</summary>
+    /// <summary>
+    /// From version 18 on, text search and pg_trgm use the default provider instead of the C library.
+    /// </summary>
     private const string TextSearchIndexes = """
         SELECT format('%s in %I', indexrelid::regclass, datname) FROM pg_index, pg_database d
          WHERE datname = current_database() AND to_jsonb(d) ->> 'datlocprovider' IN ('b', 'i')
@@ -40,7 +42,9 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
            AND indclass::oid[] && ARRAY(SELECT oid FROM pg_opclass WHERE opcname ~ '(tsvector|trgm)_ops$')
         """;
 
-    /// <summary>A dump locks every table. The lock table can grow to somewhat less than twice its nominal size.</summary>
+    /// <summary>
+    /// A dump locks every table. The lock table can grow to somewhat less than twice its nominal size.
+    /// </summary>
     private const string DatabaseWithTooManyTables = """
         SELECT current_database()::text, count(*) FROM pg_class WHERE relkind IN ('r', 'p')
         HAVING count(*) > 1.5 * current_setting('max_locks_per_transaction')::int
@@ -180,7 +184,9 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
         }
     }
 
-    /// <summary>Returns the indexes whose order or whose expressions the new version may evaluate differently.</summary>
+    /// <summary>
+    /// Returns the indexes whose order or whose expressions the new version may evaluate differently.
+    /// </summary>
     private async Task<List<string>> FindAffectedIndexesAsync(string database, CancellationToken cancellationToken)
     {
         await using var old = await context.ConnectAsync(BackupTool.LongTimeout, cancellationToken, database);

@@ -40,7 +40,9 @@ internal sealed partial class ProgramLocator(ServerContext context)
         );
     }
 
-    /// <summary>Selects the programs for a copy of a server, which an upgrade may have left ahead of this member.</summary>
+    /// <summary>
+    /// Selects the programs for a copy of a server, which an upgrade may have left ahead of this member.
+    /// </summary>
     /// <returns>Why there are none; null if there are, or if the server's version is unknown.</returns>
     public async Task<string?> SelectForAsync(Upstream source, CancellationToken cancellationToken) =>
         await SelectAsync(await ReadMajorAsync(source, cancellationToken), cancellationToken);

@@ -1,5 +1,6 @@
 using HaAgent.Checks;
 using HaAgent.Features;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;

@@ -144,7 +144,12 @@ public class PermanentSlotTests
     public void KeepsSlots_OnDrainedReplica()
     {
         var replica = WithPermanentSlots(Given.Replica()).WithTags(t => t with { NoFailover = true });
-        var drained = replica.WithCluster(c => c with { Operations = c.Operations with { State = c.Operations.State with { Drained = ["b"] } } });
+        var drained = replica.WithCluster(c =>
+            c with
+            {
+                Operations = c.Operations with { State = c.Operations.State with { Drained = ["b"] } },
+            }
+        );
 
         Assert.Empty(GetChanges(drained, Physical("backup"), Logical("cdc")).OfType<SlotChange.Drop>());
     }

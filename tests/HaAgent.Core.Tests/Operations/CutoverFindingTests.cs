@@ -1,4 +1,5 @@
 using HaAgent.Core.Tests.Fakes;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;

@@ -14,7 +14,7 @@ public class RestoreResultTests : OperationsTestBase
     private const string Restore = "restore --force --to-name one";
 
     [Fact]
-    public async Task RestoresADroppedDatabase_AndStopsBeforeTheCutover_IfItIsUnusable()
+    public async Task RestoresADroppedDatabase_AndStopsBeforeTheCutoverIfItIsUnusable()
     {
         var node = await StartWithBackupAsync();
         await node.QueryAsync("CREATE DATABASE shop");

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.PgBouncer;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -134,6 +135,31 @@ public class RolloutTests : PoolerTestBase
         await Eventually.HoldsAsync("only the other slot remains", LongTimeout, async () =>
             await leader.QueryAsync("SELECT string_agg(slot_name, ',') FROM pg_replication_slots") == replicas[1].Name
         );
+    }
+
+    [Fact]
+    [Trait("Tier", "Slow")]
+    public async Task Succeeds_InAStandbyCluster()
+    {
+        var source = (await StartAsync(new() { Nodes = 1, UseWitness = false })).Configuration;
+        var section = new JsonObject { ["host"] = source.Address, ["port"] = source.PostgresPort };
+        var west = await PrepareAsync(
+            new()
+            {
+                Scope = "west",
+                Nodes = 1,
+                SharedDcs = Cluster.Dcs,
+                UseWitness = false,
+                DcsOverrides = new() { ["standby_cluster"] = section },
+            }
+        );
+        west.Nodes[0].Start();
+        await Eventually.HoldsAsync("the standby leader runs", LongTimeout, async () =>
+            await west.Nodes[0].Rest.CheckHealthAsync("/standby-leader") == 200
+        );
+        await west.Ctl.ExpectAsync("edit-config --force -p shared_buffers=40MB");
+
+        await west.Ctl.ExpectAsync(Rollout, expected: "check that the cluster works");
     }
 
     private Task RunAsync(string command, int exitCode = 0, string expected = "") =>

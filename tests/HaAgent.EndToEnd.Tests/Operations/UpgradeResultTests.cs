@@ -28,7 +28,8 @@ public class UpgradeResultTests : OperationsTestBase
         await File.WriteAllTextAsync(
             wrapper,
             $"""
-            case "$*" in *stanza-upgrade) mkdir {crashed} && kill -QUIT $(head -1 {leader.DataDirectory}/postmaster.pid);; esac
+            case "$*" in *stanza-upgrade) mkdir {crashed} &&
+                kill -QUIT $(head -1 {leader.DataDirectory}/postmaster.pid);; esac
             exec {Fixture.Repository.GetCommand(leader)} "$@"
             """
         );
@@ -79,7 +80,7 @@ public class UpgradeResultTests : OperationsTestBase
     }
 
     [Fact]
-    public async Task MemberThatMissedTheUpgrade_FindsTheNewPrograms_BeforeItRemovesItsData()
+    public async Task MemberThatMissedTheUpgrade_FindsTheNewProgramsBeforeItRemovesItsData()
     {
         await StartAsync(DefaultCluster with { Nodes = 2 }, Options);
         var absent = Cluster["b"];
@@ -111,7 +112,7 @@ public class UpgradeResultTests : OperationsTestBase
     }
 
     [Fact]
-    public async Task QuotesTheError_AndKeepsTheLogs_WhenPgUpgradeFails()
+    public async Task QuotesTheErrorAndKeepsTheLogs_WhenPgUpgradeFails()
     {
         var node = await StartAsync(DefaultCluster with { Nodes = 1 }, Options);
         var upgrade = RunAsync(Upgrade, exitCode: 1, "checkpoints_timed does not exist");

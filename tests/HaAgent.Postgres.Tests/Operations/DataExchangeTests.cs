@@ -39,7 +39,7 @@ public sealed class DataExchangeTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public Task InterruptedInstallation_IsCompleted_IfItWasCommitted(bool isRestore) =>
+    public Task InterruptedInstallationIsCompleted_IfItWasCommitted(bool isRestore) =>
         InterruptEachChangeAsync(
             () => PrepareAsync(isRestore),
             InstallAsync,
@@ -53,7 +53,7 @@ public sealed class DataExchangeTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public Task InterruptedInstallation_IsUndone_IfItWasRolledBack(bool isRestore) =>
+    public Task InterruptedInstallationIsUndone_IfItWasRolledBack(bool isRestore) =>
         InterruptEachChangeAsync(() => PrepareAsync(isRestore), InstallAsync, AssertReturnToOldDataAsync);
 
     [Theory]
@@ -115,7 +115,9 @@ public sealed class DataExchangeTests : IAsyncLifetime
         Assert.Equal(("new", "old"), (Identify(Live), Identify(Exchange.Old)));
     }
 
-    /// <summary>A forged record can make the agent call these methods in any order, and the agent can die in each.</summary>
+    /// <summary>
+    /// A forged record can make the agent call these methods in any order, and the agent can die in each.
+    /// </summary>
     [Fact]
     [Trait("Tier", "Slow")]
     public async Task RandomCalls_NeverRemoveTheLastCopy()

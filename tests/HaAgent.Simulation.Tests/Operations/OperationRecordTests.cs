@@ -11,7 +11,7 @@ public class OperationRecordTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 16)];
 
     [Fact]
-    public void Backup_RunsBesideADrain_AndYieldsToACutover()
+    public void BackupRunsBesideADrain_AndYieldsToACutover()
     {
         var run = new SimulatedOperation(seed: 0);
         run.Cluster.Nodes.ToList().ForEach(node => node.Cutovers.IsBackupSlow = true);
@@ -78,7 +78,9 @@ public class OperationRecordTests
         Assert.Equal("[1]", run.Operation.UnknownFields!["later"].GetRawText());
     }
 
-    /// <summary>Each record has a random part of a real operation's steps, so that it passes for that operation.</summary>
+    /// <summary>
+    /// Each record has a random part of a real operation's steps, so that it passes for that operation.
+    /// </summary>
     [Theory]
     [Trait("Tier", "Slow")]
     [MemberData(nameof(Seeds))]

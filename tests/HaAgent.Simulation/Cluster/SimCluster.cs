@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Checkers;
+using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Faults;
 
 namespace HaAgent.Simulation.Running;
@@ -35,6 +36,7 @@ internal static class CoverageRequirements
         (AvailabilityChecker.Protected, 50_000),
         .. PermanentFaults.All.Select(fault => (fault.CoverageCounter, 15)),
         .. MaintenancePhase.Procedures.Select(procedure => (procedure.Name, 15)),
+        .. Enum.GetValues<SimBackend>().Select(backend => ($"operation on {backend}", 8)),
     ];
 
     /// <summary>Upper limits for the exemptions from invariants. Frequent exemptions could hide bugs.</summary>

@@ -49,7 +49,7 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
             SkipInspection = true,
         };
         Cluster.Nodes.ToList().ForEach(node => node.OutdatedPid = node.Server.Instance!.Pid);
-        context.World.Count($"operation: {request.Kind} on {Cluster.Plan.Backend}");
+        context.World.Count($"operation on {Cluster.Plan.Backend}");
         yield return PhaseWait.For(TimeSpan.FromSeconds(2));
         yield return Request(cluster => OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow));
 

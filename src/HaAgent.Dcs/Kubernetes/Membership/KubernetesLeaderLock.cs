@@ -68,7 +68,9 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         return CheckLoss(basis) ?? CheckSync(basis, syncVersion);
     }
 
-    /// <summary>A leader that is cut off cannot notice that its record is gone, and relies on its last renewal.</summary>
+    /// <summary>
+    /// A leader that is cut off cannot notice that its record is gone, and relies on its last renewal.
+    /// </summary>
     private LeaseResult? CheckLoss(ObjectSnapshot basis)
     {
         var mayStillBeHeld = store.Connection.Now < basis.Lock.LostAt + store.Connection.Timing.Ttl;

@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 

@@ -5,7 +5,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Operations.Steps;
 
 /// <summary>Applies the leader's pending changes by a switchover, which restarts its server.</summary>
-internal sealed class SwitchoverStep : RestartStep
+internal sealed class RestartBySwitchoverStep : RestartStep
 {
     public override bool InterruptsWrites => true;
 

@@ -1,9 +1,8 @@
-using System.Text.Json.Serialization;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 
-namespace HaAgent.Model.Operations;
+namespace HaAgent.Model.Cluster;
 
 /// <summary>The three DCS keys of the operations. See docs/adr/0068-cluster-operations.md.</summary>
 public sealed record OperationRecords(LastingState State, RunbookRecord Runbook, BackupRecord Backups)
@@ -60,43 +59,3 @@ public sealed record OperationRecords(LastingState State, RunbookRecord Runbook,
             .. State.OldDataOn.Select(member => $"{PrintableText.Escape(member)} keeps the data from before a restore"),
         ];
 }
-
-/// <summary>One operation of each slot can run at a time.</summary>
-public enum OperationSlot
-{
-    Runbook,
-    Backup,
-}
-
-/// <summary>The key <c>haagent/operation</c>. Only an operator replaces its operation.</summary>
-public sealed record RunbookRecord(ClusterOperation? Last = null) : VersionedRecord
-{
-    public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Backup;
-}
-
-/// <summary>The key <c>haagent/backup</c>: the latest backup or restore test, and the results of earlier ones.</summary>
-/// <param name="VerifiedAt">The start of the last successful restore test.</param>
-/// <param name="VerifyError">Why a later restore test has failed, without secrets.</param>
-/// <param name="BackupError">Why the last backup has failed, without secrets; null if it has not.</param>
-public sealed record BackupRecord(
-    ScheduledRun[] Scheduled,
-    ClusterOperation? Last = null,
-    DateTimeOffset? VerifiedAt = null,
-    string? VerifyError = null,
-    string? BackupError = null
-) : VersionedRecord
-{
-    public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Runbook;
-}
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    RespectNullableAnnotations = true,
-    RespectRequiredConstructorParameters = true
-)]
-[JsonSerializable(typeof(LastingState))]
-[JsonSerializable(typeof(RunbookRecord))]
-[JsonSerializable(typeof(BackupRecord))]
-[JsonSerializable(typeof(BackupInfo[]))]
-public sealed partial class OperationJson : JsonSerializerContext;
