@@ -104,6 +104,7 @@ public static class OperationTransitions
             {
                 Current = null,
                 Attempts = operation.Attempts + 1,
+                AttemptError = outcome.Error,
             }
             : Fail(operation, step, outcome);
     }

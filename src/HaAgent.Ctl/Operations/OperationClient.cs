@@ -193,6 +193,15 @@ internal sealed class OperationClient(CtlContext context)
     /// <exception cref="CtlException">The operation has failed or was aborted.</exception>
     private async Task PrintResultAsync(ClusterOperation operation)
     {
+        // The warnings may have scrolled out of sight, and several of them leave work for the operator.
+        var warnings = operation.Finished.Select(finished => finished.Outcome.Warning).OfType<string>();
+        foreach (
+            var warning in operation.IsOpen || operation.State == OperationState.RolledBack ? [] : warnings.Distinct()
+        )
+        {
+            Print($"Warning: {warning}");
+        }
+
         if (operation.State is OperationState.Failed or OperationState.Aborted or OperationState.RolledBack)
         {
             throw await DescribeFailureAsync(operation);
@@ -204,13 +213,6 @@ internal sealed class OperationClient(CtlContext context)
             throw new CtlException(
                 "The restored data has a defect, so the cluster keeps its present data. Run haagentctl operation abort and choose an earlier target, or accept the defect with haagentctl operation resume."
             );
-        }
-
-        // The warnings may have scrolled out of sight, and several of them leave work for the operator.
-        var warnings = operation.Finished.Select(finished => finished.Outcome.Warning).OfType<string>();
-        foreach (var warning in operation.IsOpen ? [] : warnings.Distinct())
-        {
-            Print($"Warning: {warning}");
         }
 
         Print($"{(operation.IsOpen ? "Status" : "Success")}: {operation.Describe()}");
@@ -257,7 +259,12 @@ internal sealed class OperationClient(CtlContext context)
         {
             Add("waiting: ", operation.Failure?.Warning);
             Add("waiting: ", operation.Current is null ? OperationPlan.For(_cluster, operation).FindObstacle() : null);
-            Add("   ", operation.Attempts > 0 ? $"attempt {operation.Attempts} has failed; trying again" : null);
+            Add(
+                "   ",
+                operation is { Attempts: > 0, Failure: null }
+                    ? $"attempt {operation.Attempts} has failed, and is repeated: {operation.AttemptError}"
+                    : null
+            );
         }
 
         return lines;

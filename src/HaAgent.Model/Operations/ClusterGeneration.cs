@@ -20,7 +20,8 @@ public sealed record ClusterGeneration(long Number, string Leader, string System
 }
 
 /// <param name="Until">When the restore stopped the cluster.</param>
-public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until) : ExtensibleRecord;
+/// <param name="Checkpoint">The LSN of the old primary's shutdown checkpoint; 0 if it is unknown.</param>
+public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until, ulong Checkpoint = 0) : ExtensibleRecord;
 
 /// <summary>Forbids elections, repairs and starts while an operation replaces the data.</summary>
 /// <param name="Generation">A member that has reached this generation ignores the hold.</param>

@@ -37,6 +37,9 @@ public sealed record ClusterOperation(
     /// <summary>The failed attempts since a step has last ended.</summary>
     public int Attempts { get; init; }
 
+    /// <summary>Why the last of these attempts has failed, without secrets.</summary>
+    public string? AttemptError { get; init; }
+
     /// <summary>The leader and the streaming replicas at the start. They must be healthy at the end too.</summary>
     public string[]? Healthy { get; init; }
 

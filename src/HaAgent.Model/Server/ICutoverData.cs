@@ -44,4 +44,5 @@ public interface IUpgradeData : ICutoverData
     Task DeleteOldAsync();
 }
 
-public sealed record NewData(string SystemIdentifier, WalPosition Checkpoint);
+/// <param name="Warning">What the operator must do about the new data, without secrets; null if nothing.</param>
+public sealed record NewData(string SystemIdentifier, WalPosition Checkpoint, string? Warning = null);

@@ -21,7 +21,7 @@ internal abstract class ConvertStep : StepType
     {
         var (self, state) = (step.Member.Status.Name.Value, step.Cluster.Operations.State);
         var unused = new Timeline(step.Cluster.HighestTimeline.Value + 1);
-        var (identifier, checkpoint) = await step.Tools.Cutover.ConvertAsync(unused, step.Cancellation);
+        var (identifier, checkpoint, warning) = await step.Tools.Cutover.ConvertAsync(unused, step.Cancellation);
         var generation = new ClusterGeneration(step.Operation.Generation, self, identifier, checkpoint.Timeline.Value)
         {
             CreatedAt = step.Member.Clock.GetUtcNow(),
@@ -31,6 +31,6 @@ internal abstract class ConvertStep : StepType
         {
             OldDataOn = step.IsUpgrade ? state.OldDataOn : [.. state.OldDataOn.Union([self])],
         };
-        return new(Lsn: checkpoint.Lsn.Value) { Keys = keys };
+        return new(Lsn: checkpoint.Lsn.Value) { Keys = keys, Warning = warning };
     }
 }

@@ -20,7 +20,11 @@ internal sealed class EndRecoveryStep : ConvertStep
     {
         const int MaxAbandonedTimelines = 10;
         var earlier = step.Cluster.Operations.State.Generation?.Abandoned ?? [];
-        var abandoned = new AbandonedTimeline(step.Cluster.LastPrimaryTimeline.Value, step.Member.Clock.GetUtcNow());
+        var abandoned = new AbandonedTimeline(
+            step.Cluster.LastPrimaryTimeline.Value,
+            step.Member.Clock.GetUtcNow(),
+            step.Stopped?.Lsn ?? 0
+        );
         AbandonedTimeline[] all = [.. earlier.Append(abandoned).TakeLast(MaxAbandonedTimelines)];
         return await ConvertAsync(step, generation => generation with { Abandoned = all }) with
         {

@@ -38,7 +38,8 @@ internal sealed class StopClusterStep : StepType
         }
 
         var directory = await step.ReadDirectoryAsync() as DataDirectory.Initialized;
-        var checkpoint = directory?.State == ControlState.ShutDown ? directory.Checkpoint.Lsn : Lsn.Unknown;
+        var checkpoint =
+            member.IsLeader && directory?.State == ControlState.ShutDown ? directory.Checkpoint.Lsn : Lsn.Unknown;
 
         // Give the replicas a few seconds to replay the shutdown checkpoint. One that does not is copied.
         const ulong RecordHeaderBytes = 24;

@@ -10,8 +10,8 @@ namespace HaAgent.Postgres.Operations;
 /// With <c>recovery_target_time</c>, PostgreSQL stops only before the first later commit. It then has replayed the
 /// rest of that transaction, including its locks and what no abort undoes, such as the start of DROP DATABASE.
 /// </remarks>
-/// <param name="timeline">The timeline that the recovery follows.</param>
-internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, DateTimeOffset target)
+/// <param name="end">The timeline that the recovery follows, with its final checkpoint if it has ended.</param>
+internal sealed class CommitSearch(ArchiveReader archive, WalPosition end, DateTimeOffset target)
 {
     private ImmutableArray<HistoryLine> _history = [];
 
@@ -31,8 +31,8 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
             return default;
         }
 
-        var history = TimelineHistory.GetFileName(timeline);
-        if (timeline > wal.Timeline && await archive.FetchAsync(history, history, cancellationToken))
+        var history = TimelineHistory.GetFileName(end.Timeline);
+        if (end.Timeline > wal.Timeline && await archive.FetchAsync(history, history, cancellationToken))
         {
             _history = TimelineHistory.Parse(
                 await File.ReadAllTextAsync(Path.Join(archive.Directory, history), cancellationToken)
@@ -104,7 +104,9 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
             }
         }
 
-        return new(last, IsComplete: false);
+        // A shutdown archives the last segment, and writes its checkpoint at the start of the next one.
+        var isAtEnd = end.Lsn.IsKnown && position + WalPage.LongHeaderSize >= end.Lsn.Value;
+        return new(last, IsComplete: isAtEnd);
     }
 
     /// <summary>
@@ -115,7 +117,7 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
         var source = _history
             .Where(line => line.SwitchPoint.Value >= segment + wal.Size)
             .Select(line => line.ParentTimeline)
-            .FirstOrDefault(Timeline.Max(timeline, wal.Timeline));
+            .FirstOrDefault(Timeline.Max(end.Timeline, wal.Timeline));
         var path = wal.GetSegmentPath(segment);
         File.Delete(path);
         return await archive.FetchAsync(
@@ -127,5 +129,5 @@ internal sealed class CommitSearch(ArchiveReader archive, Timeline timeline, Dat
 }
 
 /// <param name="LastCommit">The last commit before the target that was found; null if there was none.</param>
-/// <param name="IsComplete">Whether a commit after the target shows that no earlier one is missing.</param>
+/// <param name="IsComplete">Whether a later commit, or the end of the timeline, shows that none is missing.</param>
 internal readonly record struct CommitSearchResult(WalRecord? LastCommit, bool IsComplete);

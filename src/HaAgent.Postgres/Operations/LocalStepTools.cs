@@ -86,8 +86,8 @@ internal sealed class LocalStepTools(ServerContext context, JsonObject settings,
     {
         var lines = _programs.Warnings.Concat(_tool.Warnings).Prepend(outcome.Detail).OfType<string>().Distinct();
         outcome = outcome with { Detail = string.Join('\n', lines) is [_, ..] text ? text : null };
-        var work =
-            outcome.Error is not null && operation.IsCutover ? new DataExchange(context, operation.Generation) : null;
+        var needsLogs = outcome.Error is not null || _programs.Warnings.Count > 0;
+        var work = needsLogs && operation.IsCutover ? new DataExchange(context, operation.Generation) : null;
         return outcome.Detail is null ? outcome : new StepLogs(context).Save(outcome, work);
     }
 }

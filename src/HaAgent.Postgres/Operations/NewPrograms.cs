@@ -98,7 +98,8 @@ internal sealed partial class NewPrograms(ServerContext context, int major)
             {
                 [BackupTool.MarkerVariable] = context.DataDirectory,
                 ["PGPASSFILE"] = Path.Join(work, "pgpass"),
-                ["PGOPTIONS"] = "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off",
+                ["PGOPTIONS"] =
+                    "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c role=none",
             },
         };
         var result = await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);

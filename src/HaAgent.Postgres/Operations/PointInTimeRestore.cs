@@ -70,6 +70,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         TimelinePlaceholders.SkipTo(_server.Data, control.Checkpoint.Timeline, unused);
+        string? warning;
         await using (var session = await _server.ConnectAsync(Database, cancellationToken))
         {
             await session.ExecuteAsync("SELECT pg_promote(wait_seconds => 86400)");
@@ -78,6 +79,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             var databases = new RestoredDatabases(_server, session, cancellationToken);
             await databases.DisableSubscriptionsAsync();
             await databases.RemoveDroppedTablespacesAsync();
+            warning = await databases.DescribePreparedTransactionsAsync();
         }
 
         await _server.StopAsync(cancellationToken);
@@ -89,7 +91,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         _exchange.MarkReady(keepsOld: true);
-        return new(control.SystemIdentifier, control.Checkpoint);
+        return new(control.SystemIdentifier, control.Checkpoint, warning);
     }
 
     public Task InstallAsync()
@@ -154,7 +156,7 @@ internal sealed class PointInTimeRestore : ICutoverData
                 throw new StepFailedException($"the backup {backup.Label} belongs to another cluster");
             }
 
-            if (await RecoverToTargetAsync(GetTimeline(cluster), backup, cancellationToken))
+            if (await RecoverToTargetAsync(GetEnd(cluster), backup, cancellationToken))
             {
                 return await ExamineAsync(cluster.Status.Optime, cancellationToken);
             }
@@ -169,8 +171,13 @@ internal sealed class PointInTimeRestore : ICutoverData
         return BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster);
     }
 
-    private Timeline GetTimeline(ClusterState cluster) =>
-        _target.Timeline > 0 ? new(_target.Timeline) : cluster.LastPrimaryTimeline;
+    /// <summary>Returns the timeline to follow, and its final checkpoint if an earlier restore has ended it.</summary>
+    private WalPosition GetEnd(ClusterState cluster)
+    {
+        var timeline = _target.Timeline > 0 ? _target.Timeline : cluster.LastPrimaryTimeline.Value;
+        var abandoned = cluster.Operations.State.Generation?.Abandoned?.LastOrDefault(old => old.Timeline == timeline);
+        return new(new(timeline), new(abandoned?.Checkpoint ?? 0));
+    }
 
     /// <summary>
     /// Returns a clause on the last commit before a target time; null if that cannot be found quickly.
@@ -191,7 +198,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         using var archive = new ArchiveReader(_context, command, data);
-        var result = await new CommitSearch(archive, GetTimeline(cluster), time).RunAsync(
+        var result = await new CommitSearch(archive, GetEnd(cluster), time).RunAsync(
             Path.GetFileName(first),
             await _tool.ListWalAsync(backup, cancellationToken),
             cancellationToken
@@ -208,17 +215,17 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// <summary>Recovers the backup. A target time is first replaced by the LSN of the last commit before it.</summary>
     /// <returns>Whether the server has paused at the target.</returns>
     private async Task<bool> RecoverToTargetAsync(
-        Timeline timeline,
+        WalPosition end,
         BackupInfo backup,
         CancellationToken cancellationToken
     )
     {
-        var values = _restored.Prepare(_target with { Timeline = timeline.Value });
+        var values = _restored.Prepare(_target with { Timeline = end.Timeline.Value });
         var search = default(CommitSearchResult);
         if (_target.Time is { } time && _restored.FindFirstSegment() is { } first)
         {
             using var archive = new ArchiveReader(_context, values["restore_command"], _server.Data);
-            search = await new CommitSearch(archive, timeline, time).RunAsync(
+            search = await new CommitSearch(archive, end, time).RunAsync(
                 first,
                 await _tool.ListWalAsync(backup, cancellationToken),
                 cancellationToken

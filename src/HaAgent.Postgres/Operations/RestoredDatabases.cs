@@ -47,15 +47,18 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
     }
 
     /// <summary>A publisher has discarded what this cluster once confirmed, and would continue after it.</summary>
-    public async Task DisableSubscriptionsAsync()
+    /// <remarks>ALTER SUBSCRIPTION makes the same change, but needs a database that allows connections.</remarks>
+    public Task DisableSubscriptionsAsync() =>
+        session.ExecuteAsync("UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subenabled");
+
+    /// <summary>Returns a warning that names the prepared transactions, or null if there are none.</summary>
+    /// <remarks>The view shows them only after the recovery has ended.</remarks>
+    public async Task<string?> DescribePreparedTransactionsAsync()
     {
-        foreach (var row in await session.QueryAsync(Subscriptions))
-        {
-            await using var database = await server.ConnectAsync($"{row[0]}", cancellationToken);
-            await database.ExecuteAsync("SET default_transaction_read_only = off");
-            await database.ExecuteAsync("SET session_replication_role = replica"); // This suppresses event triggers.
-            await database.ExecuteAsync($"ALTER SUBSCRIPTION {row[1]} DISABLE");
-        }
+        var rows = await session.QueryAsync("SELECT format('%L in %I', gid, database) FROM pg_prepared_xacts");
+        return rows.Count == 0
+            ? null
+            : $"these transactions are prepared again, and hold their locks until COMMIT PREPARED or ROLLBACK PREPARED: {string.Join(", ", rows.Select(row => row[0]))}";
     }
 
     /// <summary>Removes the links that the replay of DROP TABLESPACE was not permitted to remove.</summary>

@@ -117,7 +117,11 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
                 $"{context.Options.Name} can run its databases and settings with {programs.BinDirectory}",
                 rehearsal.Note
             ),
-            Warning = StepOutcome.Join([.. _warnings, rehearsal.Warning]),
+            Warning = StepOutcome.Join([
+                .. _warnings,
+                rehearsal.Warning,
+                programs.Warnings.Count > 0 ? "check the objects that pg_upgrade warns of" : null,
+            ]),
             CanBackUp = tool.CanCreate,
             HasBackup = !tool.CanList || await tool.ListAsync(cancellationToken) is [_, ..],
         };

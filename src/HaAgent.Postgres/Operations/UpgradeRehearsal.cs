@@ -52,6 +52,23 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
                      WHERE name ~ '^max_(connections|worker_processes|wal_senders|prepared_transactions)$')
         """;
 
+    /// <summary>
+    /// In a database that uses Unicode's case mappings at all, returns the indexes on text that call code which is not
+    /// built in, such as that of citext. The catalogs do not show whether such code applies the mappings.
+    /// </summary>
+    private const string IndexesWithCustomCode = """
+        SELECT format('%s in %I', indexrelid::regclass, datname) FROM pg_index, pg_database
+         WHERE datname = current_database()
+           AND ((datlocprovider = 'b' AND datlocale <> 'C')
+                OR EXISTS (SELECT FROM pg_proc
+                            WHERE oid >= 16384 AND prokind = 'f'
+                              AND pg_get_functiondef(oid) ~* 'pg_c_utf8|pg_unicode_fast'))
+           AND (0 <> ANY (indcollation::oid[]) OR concat(indexprs, indpred) ~ ':inputcollid [1-9]')
+           AND EXISTS (SELECT FROM pg_depend
+                        WHERE (classid, objid) = ('pg_class'::regclass, indexrelid) AND refobjid >= 16384
+                          AND refclassid IN ('pg_proc'::regclass, 'pg_opclass'::regclass, 'pg_operator'::regclass))
+        """;
+
     /// <summary>Omitting the tablespaces keeps the copy out of the primary's directories.</summary>
     private static readonly string[] DumpOptions =
     [
@@ -194,7 +211,15 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
         await old.ExecuteAsync("SET search_path = pg_catalog");
         await copy.ExecuteAsync("SET search_path = pg_catalog");
         var textSearch = await old.QueryAsync(TextSearchIndexes, $"{programs.Version.Major}");
-        var indexes = new SortedSet<string>(textSearch.Select(row => $"{row[0]}"), StringComparer.Ordinal);
+        const string Unicode = "SELECT unicode_version()";
+        var hasUnicodeTables = await old.QueryAsync("SELECT to_regproc('unicode_version') IS NOT NULL") is [[true]];
+        var hasOtherUnicode =
+            hasUnicodeTables && !Equals((await old.QueryAsync(Unicode))[0][0], (await copy.QueryAsync(Unicode))[0][0]);
+        var custom = hasOtherUnicode ? await old.QueryAsync(IndexesWithCustomCode) : [];
+        var indexes = new SortedSet<string>(
+            textSearch.Concat(custom).Select(row => $"{row[0]}"),
+            StringComparer.Ordinal
+        );
         foreach (var use in (await old.QueryAsync(IndexCollations)).GroupBy(row => (row[1], row[2], row[3], row[4])))
         {
             var (collation, provider, usesUnicode, recorded) = use.Key;
@@ -204,11 +229,7 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
             var hasOtherOrder = recorded is not null && actual is not null && !recorded.Equals(actual);
 
             // The version of a builtin collation never changes, although its case mappings follow Unicode.
-            const string Unicode = "SELECT unicode_version()";
-            var hasOtherMappings =
-                provider is "b"
-                && usesUnicode is true
-                && !Equals((await old.QueryAsync(Unicode))[0][0], (await copy.QueryAsync(Unicode))[0][0]);
+            var hasOtherMappings = hasOtherUnicode && provider is "b" && usesUnicode is true;
             indexes.UnionWith(hasOtherOrder || hasOtherMappings ? use.Select(row => $"{row[0]}") : []);
         }
 

@@ -77,6 +77,28 @@ public class RestoreResultTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task NamesPreparedTransactions_AndCanBeUndone()
+    {
+        var node = await StartWithBackupAsync(
+            DefaultCluster with
+            {
+                Nodes = 1,
+                DcsOverrides = Json("""{"postgresql": {"parameters": {"max_prepared_transactions": 5}}}"""),
+            }
+        );
+        await node.QueryAsync("BEGIN; UPDATE t SET n = 2; PREPARE TRANSACTION 'open'");
+        await node.QueryAsync(RestorePoint);
+        await node.QueryAsync("COMMIT PREPARED 'open'");
+        await RunAsync($"{Restore} --inspect");
+        var beforeCutover = await node.QueryAsync("SELECT clock_timestamp()::text");
+
+        await RunAsync("operation resume --force", expected: "ROLLBACK PREPARED: 'open' in postgres");
+        await RunAsync($"restore --force --to-time '{beforeCutover}'");
+
+        await AssertEverywhereAsync("TABLE t", "2");
+    }
+
+    [Fact]
     public async Task KeepsTheBackupThatItCameFrom()
     {
         var node = await StartWithBackupAsync();

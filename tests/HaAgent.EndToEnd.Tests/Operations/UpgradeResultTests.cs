@@ -71,11 +71,21 @@ public class UpgradeResultTests : OperationsTestBase
             """
             CREATE TABLE words (w text COLLATE pg_c_utf8 PRIMARY KEY);
             INSERT INTO words VALUES (chr(42955));
-            CREATE INDEX lowered ON words (lower(w))
+            CREATE INDEX lowered ON words (lower(w));
+            CREATE FUNCTION fold(text) RETURNS text IMMUTABLE LANGUAGE plpgsql
+                AS 'BEGIN RETURN lower($1 COLLATE pg_c_utf8); END';
+            CREATE INDEX wrapped ON words (fold(w COLLATE "C"));
+            CREATE ROLE app
             """
         );
+        await node.QueryAsync("CREATE EXTENSION citext; CREATE TABLE mail (address citext PRIMARY KEY)");
+        await node.QueryAsync("CREATE DATABASE app");
+        await node.QueryAsync("ALTER DATABASE app SET role = app");
 
-        await RunAsync("upgrade --to 18 --dry-run", expected: "after the upgrade: public.lowered in postgres\n");
+        await RunAsync(
+            "upgrade --to 18 --dry-run",
+            expected: "after the upgrade: public.lowered in postgres, public.mail_pkey in postgres, public.wrapped in postgres;"
+        );
         await RunAsync(Upgrade, expected: "pg_upgrade: Checking for objects affected by Unicode update");
     }
 
