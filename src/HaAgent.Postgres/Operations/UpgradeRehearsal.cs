@@ -143,7 +143,7 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
     /// The constant is for stopping and starting the servers, and the factor for linking and syncing the files. Both
     /// are fitted to <c>./build.sh bench operations</c>.
     /// </summary>
-    private static TimeSpan EstimatePause(TimeSpan rehearsal) => TimeSpan.FromSeconds(6) + (rehearsal * 1.5);
+    private static TimeSpan EstimatePause(TimeSpan rehearsal) => TimeSpan.FromSeconds(5) + (rehearsal * 2);
 
     private Task DumpAsync(string program, string database, string[] options, CancellationToken cancellationToken)
     {
