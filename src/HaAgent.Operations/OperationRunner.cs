@@ -57,7 +57,7 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
     }
 
     public bool HasWork(ClusterState cluster) =>
-        cluster.Operations.GetLast(slot) is { IsRunning: true } || IsCleanUpDue(cluster) || IsStateLost(cluster);
+        cluster.Operations.GetLast(slot) is { IsRunning: true } || IsCleanUpDue(cluster);
 
     /// <summary>Returns when no operation is running, or the DCS is unavailable or was restored.</summary>
     /// <remarks>Calls must not overlap.</remarks>
@@ -165,8 +165,12 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
         )
         && RememberedState.Revision > cluster.Operations.State.Revision;
 
-    private bool IsCleanUpDue(ClusterState cluster) =>
-        _cleanedAt != (cluster.Operations.GetVersion(slot), cluster.Operations.StateVersion) || Now >= _nextCleanUpAt;
+    private bool IsCleanUpDue(ClusterState cluster)
+    {
+        var hasChanged = _cleanedAt != (cluster.Operations.GetVersion(slot), cluster.Operations.StateVersion);
+        var isRetryScheduled = _nextCleanUpAt != Instant.Never;
+        return hasChanged || (isRetryScheduled ? Now >= _nextCleanUpAt : IsStateLost(cluster) && IsReadable(cluster));
+    }
 
     /// <summary>A newer version may have an operation in progress that this one cannot read.</summary>
     private bool IsReadable(ClusterState cluster) =>
@@ -174,7 +178,7 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
 
     private async Task CleanUpAsync(CancellationToken cancellationToken)
     {
-        var isDue = Cluster is { } cached && (IsCleanUpDue(cached) || IsStateLost(cached));
+        var isDue = Cluster is { } cached && IsCleanUpDue(cached);
         if (!isDue || await ReadAsync(cancellationToken) is not { Operations: var records } cluster)
         {
             return;

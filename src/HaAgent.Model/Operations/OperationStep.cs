@@ -76,9 +76,9 @@ public sealed record StepOutcome(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasBackup { get; init; }
 
-    /// <summary>Whether archiving has already failed before the operation changed anything.</summary>
+    /// <summary>Whether archiving has worked before the operation changed anything.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsArchiveFailing { get; init; }
+    public bool IsArchiving { get; init; }
 
     /// <summary>Whether the restored data has a defect, so that only the operator may decide to use it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -50,7 +50,8 @@ public interface IBackups
     /// <summary>Restores the latest backup into a scratch directory, and recovers it to the restore point.</summary>
     Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken);
 
-    Task<bool> IsArchiveFailingAsync(CancellationToken cancellationToken);
+    /// <summary>Returns whether the last attempt to archive a file has succeeded.</summary>
+    Task<bool> IsArchivingAsync(CancellationToken cancellationToken);
 
     /// <summary>On the primary, creates a restore point and waits until its WAL segment is in the archive.</summary>
     /// <returns>False if the server does not archive.</returns>

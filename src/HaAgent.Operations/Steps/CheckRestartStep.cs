@@ -19,8 +19,7 @@ internal sealed class CheckRestartStep : StepType
         await step.Host.CheckStartAsync();
         return outcome with
         {
-            IsArchiveFailing =
-                step.Member.IsLeader && await step.Tools.Backups.IsArchiveFailingAsync(step.Cancellation),
+            IsArchiving = step.Member.IsLeader && await step.Tools.Backups.IsArchivingAsync(step.Cancellation),
         };
     }
 }

@@ -64,16 +64,11 @@ internal sealed class CheckResultStep : StepType
 
     private static async Task<string?> CheckArchiveAsync(StepContext step)
     {
-        var backups = step.Tools.Backups;
-        var hasFailedBefore =
-            step.Operation.Finished.Any(finished => finished.Outcome.IsArchiveFailing)
-            || step.Operation.GetOutcome(StepAction.TryArchiveWal)?.Warning is not null;
-        if (hasFailedBefore && await backups.IsArchiveFailingAsync(step.Cancellation))
-        {
-            return "archiving fails, as it did before";
-        }
-
-        return await backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation)
+        // An upgrade does not begin unless the archive works.
+        var hasWorkedBefore = step.Operation.IsCutover
+            ? step.Operation.GetOutcome(StepAction.TryArchiveWal)?.Warning is null
+            : step.Operation.Finished.Any(finished => finished.Outcome.IsArchiving);
+        return hasWorkedBefore && await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation)
             ? "a new WAL segment is in the archive"
             : null;
     }

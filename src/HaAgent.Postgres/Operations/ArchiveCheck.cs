@@ -15,10 +15,10 @@ internal sealed class ArchiveCheck(ServerContext context, BackupTool tool)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(70);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    public async Task<bool> IsFailingAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsWorkingAsync(CancellationToken cancellationToken)
     {
         const string Query =
-            "SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver";
+            "SELECT last_archived_time > coalesce(last_failed_time, '-infinity') FROM pg_stat_archiver";
         await using var session = await context.ConnectAsync(Timeout, cancellationToken);
         return await session.QueryAsync(Query) is [[true]];
     }

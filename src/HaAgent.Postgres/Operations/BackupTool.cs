@@ -111,8 +111,8 @@ public sealed partial class BackupTool : IBackups
     public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
         RestoreTest.RunAsync(restorePoint, cancellationToken);
 
-    public Task<bool> IsArchiveFailingAsync(CancellationToken cancellationToken) =>
-        new ArchiveCheck(_context, this).IsFailingAsync(cancellationToken);
+    public Task<bool> IsArchivingAsync(CancellationToken cancellationToken) =>
+        new ArchiveCheck(_context, this).IsWorkingAsync(cancellationToken);
 
     public Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken) =>
         new ArchiveCheck(_context, this).ArchiveAsync(restorePoint, cancellationToken);

@@ -76,7 +76,7 @@ internal sealed class SimOperationHost(
         public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
             data.WorkAsync(cancellationToken);
 
-        public Task<bool> IsArchiveFailingAsync(CancellationToken cancellationToken) => Task.FromResult(false);
+        public Task<bool> IsArchivingAsync(CancellationToken cancellationToken) => Task.FromResult(true);
 
         public async Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken)
         {
