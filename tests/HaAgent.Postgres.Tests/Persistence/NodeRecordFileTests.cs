@@ -18,6 +18,7 @@ public sealed class NodeRecordFileTests
         SystemIdentifier = "7710413840860529352",
         CopyId = "inode:12",
         Generation = 1_800_000_000,
+        LastingState = new(Drained: ["b"], OldDataOn: ["a"], Revoked: []) { Revision = 5 },
         PreviousSystemIdentifier = "7000000000000000009",
         HighestPosition = new(new(3), new(0xF000_0000_0000_0028)),
         IsUnverified = true,
@@ -71,9 +72,11 @@ public sealed class NodeRecordFileTests
         using var reopened = await OpenAsync(a);
         var read = reopened.Read()!;
         Assert.Equal(Record.Sync.Voters.ToArray(), read.Sync.Voters.ToArray());
+        Assert.Equal(Record.LastingState.ToJson(), read.LastingState.ToJson());
         Assert.Equal(
             Record with
             {
+                LastingState = read.LastingState,
                 Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent },
             },
             read
