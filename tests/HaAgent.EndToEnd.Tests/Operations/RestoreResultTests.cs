@@ -187,7 +187,7 @@ public class RestoreResultTests : OperationsTestBase
 
         Assert.Equal("2", await survivor.QueryAsync("TABLE t"));
         lost.Start();
-        await WaitForListedProblemAsync(lost, "obsolete");
+        await WaitForListedProblemAsync(lost, "a restore, an upgrade or its rollback");
         await RunAsync($"reinit {Cluster.Scope} b --force --from-leader");
         await AssertEverywhereAsync("TABLE t", "2");
     }
