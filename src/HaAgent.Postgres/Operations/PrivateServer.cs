@@ -12,6 +12,7 @@ using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Operations;
 
@@ -112,15 +113,24 @@ internal sealed class PrivateServer(ServerContext context, string data)
     /// <summary>Returns the options of <c>postgres</c>, quoted for a shell.</summary>
     public string GetOptions() => $"-c config_file={ShellArguments.Quote(ConfigFile)}";
 
-    public Task<SqlSession> ConnectAsync(string database, CancellationToken cancellationToken, string? userName = null)
+    /// <param name="settings">Null for those of the agent's own queries.</param>
+    public Task<SqlSession> ConnectAsync(
+        string database,
+        CancellationToken cancellationToken,
+        string? userName = null,
+        SessionSettings? settings = null
+    )
     {
         // The member's TLS and authentication options would reject a trusted socket.
         var user = UserCredentials.Read(
             new JsonObject { ["username"] = userName ?? context.Options.Superuser.Username },
             "superuser"
         );
+
+        // The owner of a database can set its search_path, and must not choose the functions that a superuser calls.
+        settings ??= SessionSettings.ForAgent(PostgresVersion.Unknown, isSuperuser: true);
         return SqlSession.OpenAsync(
-            PostgresConnections.GetPlainSource(SocketDirectory, Port, user, database, LoginTimeoutSeconds),
+            PostgresConnections.GetPlainSource(SocketDirectory, Port, user, database, LoginTimeoutSeconds, settings),
             context.Clock,
             BackupTool.LongTimeout,
             cancellationToken

@@ -9,6 +9,7 @@ using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
 using Npgsql;
 
 namespace HaAgent.Postgres.Operations;
@@ -130,7 +131,8 @@ public sealed class RestoreTest
         {
             await using var session = await _server.ConnectAsync(
                 BackupSchema.CheckDatabase.Read(_settings),
-                cancellationToken
+                cancellationToken,
+                settings: SessionSettings.ForScript(PostgresVersion.Unknown)
             );
             if (
                 await session.QueryAsync(BackupSchema.CheckQuery.Read(_settings)) is not [[not (null or false), ..], ..]

@@ -208,8 +208,6 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
     {
         await using var old = await context.ConnectAsync(BackupTool.LongTimeout, cancellationToken, database);
         await using var copy = await server.ConnectAsync(database, cancellationToken, user);
-        await old.ExecuteAsync("SET search_path = pg_catalog");
-        await copy.ExecuteAsync("SET search_path = pg_catalog");
         var textSearch = await old.QueryAsync(TextSearchIndexes, $"{programs.Version.Major}");
         const string Unicode = "SELECT unicode_version()";
         var hasUnicodeTables = await old.QueryAsync("SELECT to_regproc('unicode_version') IS NOT NULL") is [[true]];

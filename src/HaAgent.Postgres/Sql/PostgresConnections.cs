@@ -147,18 +147,21 @@ internal sealed class PostgresConnections(
             RemoteStatementTimeoutMs
         );
 
-    /// <summary>Returns the source for a session that sends no startup options and no statements of its own.</summary>
+    /// <summary>Returns the source for a session that sends no statements of its own.</summary>
+    /// <param name="settings">The startup options; null for none, as a pooler requires.</param>
     public static SessionSource GetPlainSource(
         string host,
         int port,
         UserCredentials user,
         string database,
-        int timeoutSeconds
+        int timeoutSeconds,
+        SessionSettings? settings = null
     ) =>
         new(() =>
         {
             var builder = CreateBuilder(host, port, user, database);
             builder.Timeout = timeoutSeconds;
+            builder.Options = settings?.ToStartupOptions();
             return Build(builder, user);
         });
 

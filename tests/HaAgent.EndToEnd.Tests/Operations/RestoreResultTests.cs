@@ -62,13 +62,14 @@ public class RestoreResultTests : OperationsTestBase
     }
 
     [Fact]
-    public async Task DisablesSubscriptions()
+    public async Task DisablesSubscriptions_WithoutCallingTheFunctionsOfAUser()
     {
         var node = await StartWithBackupAsync();
         await node.QueryAsync(
             "CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 port=1' PUBLICATION p WITH (connect = false)"
         );
         await node.QueryAsync("ALTER SUBSCRIPTION feed ENABLE");
+        await node.QueryAsync("CREATE FUNCTION quote_ident(name) RETURNS text LANGUAGE sql AS $$ SELECT 'trap' $$");
         await node.QueryAsync(RestorePoint);
 
         await RunAsync(Restore, expected: "feed in postgres");
