@@ -18,6 +18,9 @@ public sealed class BackupSchedule
         (BackupScheduleSchema.Verify, new(OperationKind.Verify)),
     ];
 
+    /// <summary>A run that is further in the future comes from a wrong clock, and must not stop the backups.</summary>
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
+
     /// <summary>The last known run of each entry, or else when this agent first saw the entry.</summary>
     private List<ScheduledRun> _seen = [];
 
@@ -32,7 +35,7 @@ public sealed class BackupSchedule
             // The later time counts, so that a record from the past cannot make a backup due again and again.
             let known = cluster
                 .Operations.Backups.Scheduled.Concat(_seen)
-                .Where(other => other with { At = now } == run)
+                .Where(other => other with { At = now } == run && other.At <= now + MaxClockSkew)
             let last = known.MaxBy(other => other.At) ?? run
             select (entry.Request, Last: last, DueAt: cron.GetNextOccurrence(last.At, TimeZoneInfo.Utc))
         ).ToList();

@@ -36,7 +36,10 @@ public sealed record OperationRecords(LastingState State, RunbookRecord Runbook,
     {
         var isRecentlyRestored = now - State.Generation?.Abandoned?.LastOrDefault()?.Until < BackupProtection;
         var mayRestoreAgain = isRecentlyRestored && State.OldDataOn.Length > 0;
-        return !mayRestoreAgain && Last is not { IsCutover: true, IsOpen: true };
+
+        // A failed operation that the operator has forgotten must not fill the repository.
+        var mayBeResumed = Last is { IsCutover: true, CanContinue: true } && now - Last.StartedAt < BackupProtection;
+        return !mayRestoreAgain && !mayBeResumed && Last is not { IsCutover: true, IsOpen: true };
     }
 
     /// <summary>Whether an upgrade still expects its first replica to stream without a base backup.</summary>

@@ -4,6 +4,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
@@ -119,12 +120,14 @@ public sealed partial class BackupTool : IBackups
 
     public async Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
     {
+        // A backup on a later timeline than the server's is from a copy of the cluster.
+        var current = PgControlFile.Read(_context.DataDirectory).Checkpoint.Timeline.Value;
         return CanList ? Array.Exists(await ListAsync(cancellationToken), IsOfGeneration) : null;
 
         // Only pgBackRest's list is limited to this database system, and is sure to have the timeline.
         bool IsOfGeneration(BackupInfo backup) =>
             BackupSchema.List.Read(_settings) is null
-                ? backup.Timeline >= generation.Timeline
+                ? backup.Timeline >= generation.Timeline && backup.Timeline <= current
                 : backup.FinishedAt >= generation.CreatedAt;
     }
 

@@ -41,6 +41,17 @@ public class BackupScheduleTests
     }
 
     [Fact]
+    public void IgnoresARunInTheFuture()
+    {
+        var (schedule, config) = (new BackupSchedule(), Configure("0 2 * * *"));
+        schedule.FindDue(ClusterState.Empty, config, Noon);
+        var run = schedule.FindDue(ClusterState.Empty, config, Noon.AddYears(1))!.Schedule!;
+        var cluster = new ClusterState { Operations = OperationRecords.None with { Backups = new([run]) } };
+
+        Assert.NotNull(schedule.FindDue(cluster, config, Noon.AddHours(14)));
+    }
+
+    [Fact]
     public void IsACommandSetting() =>
         Assert.Equal(
             "haagent.backup_schedule",
