@@ -6,7 +6,7 @@ using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Archiving;
 
-/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> for a former primary.</summary>
+/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> outside of the server.</summary>
 /// <remarks>As in PostgreSQL, the commands are run by a shell after their placeholders have been replaced.</remarks>
 internal sealed partial class WalArchiveCommands(ServerContext context)
 {
@@ -18,6 +18,9 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ReadParameterTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Where <see cref="RunAsync"/> runs a command. An operation uses that of a temporary server.</summary>
+    public string DataDirectory { get; init; } = context.DataDirectory;
 
     /// <summary>Returns the command that the server would run as a primary; empty if there is none.</summary>
     public async Task<string> ReadArchiveCommandAsync(CancellationToken cancellationToken)
@@ -107,7 +110,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         context.Runner.RunAsync(
             new Command("/bin/sh", ["-c", $"umask {GetServerUmask()}; {ExpandPlaceholders(template, file, path)}"])
             {
-                WorkingDirectory = context.DataDirectory,
+                WorkingDirectory = DataDirectory,
                 UseCLocale = false,
                 Environment = new Dictionary<string, string> { [MarkerVariable] = context.DataDirectory },
             },
@@ -116,7 +119,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         );
 
     private string GetServerUmask() =>
-        File.GetUnixFileMode(context.DataDirectory).HasFlag(UnixFileMode.GroupRead) ? "027" : "077";
+        File.GetUnixFileMode(DataDirectory).HasFlag(UnixFileMode.GroupRead) ? "027" : "077";
 
     [GeneratedRegex("%[fpr%]")]
     private static partial Regex Placeholder();

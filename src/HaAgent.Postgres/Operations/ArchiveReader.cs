@@ -1,7 +1,6 @@
 using HaAgent.Model.Operations;
 using HaAgent.Postgres.Archiving;
 using HaAgent.Postgres.FileSystem;
-using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 
 namespace HaAgent.Postgres.Operations;
@@ -23,9 +22,8 @@ internal sealed class ArchiveReader(ServerContext context, string command, strin
     public async Task<bool> FetchAsync(string file, string saveAs, CancellationToken cancellationToken)
     {
         UnixFileSystem.CreatePrivateDirectories(Directory);
-        var script = WalArchiveCommands.ExpandPlaceholders(command, file, Path.Join(_name, saveAs));
-        var shell = new Command("/bin/sh", ["-c", script]) { WorkingDirectory = data };
-        var result = await context.Runner.RunAsync(shell, Timeout, cancellationToken);
+        var commands = new WalArchiveCommands(context) { DataDirectory = data };
+        var result = await commands.RunAsync(command, file, Path.Join(_name, saveAs), Timeout, cancellationToken);
 
         // As for PostgreSQL, an ordinary exit code means that the file does not exist.
         if (result.ExitCode is null or > 125)

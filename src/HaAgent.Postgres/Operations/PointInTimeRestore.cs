@@ -74,7 +74,6 @@ internal sealed class PointInTimeRestore : ICutoverData
         await using (var session = await _server.ConnectAsync(Database, cancellationToken))
         {
             await session.ExecuteAsync("SELECT pg_promote(wait_seconds => 86400)");
-            await session.ExecuteAsync("SET default_transaction_read_only = off");
             await ClusterBootstrapper.UpdateRolesAsync(session, _context.Options);
             var databases = new RestoredDatabases(_server, session, cancellationToken);
             await databases.DisableSubscriptionsAsync();
@@ -198,11 +197,23 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         using var archive = new ArchiveReader(_context, command, data);
-        var result = await new CommitSearch(archive, GetEnd(cluster), time).RunAsync(
-            Path.GetFileName(first),
-            await _tool.ListWalAsync(backup, cancellationToken),
-            cancellationToken
-        );
+        var archived = await _tool.ListWalAsync(backup, cancellationToken);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(TimeSpan.FromSeconds(30));
+        CommitSearchResult result;
+        try
+        {
+            result = await new CommitSearch(archive, GetEnd(cluster), time).RunAsync(
+                Path.GetFileName(first),
+                archived,
+                timeout.Token
+            );
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+
         return result switch
         {
             { IsComplete: false } =>

@@ -238,15 +238,13 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
             return;
         }
 
+        var commands = new WalArchiveCommands(context) { DataDirectory = _server.Data };
         foreach (var timeline in new[] { new(2), cluster.LastPrimaryTimeline })
         {
-            var script = WalArchiveCommands.ExpandPlaceholders(
+            await commands.RunAsync(
                 template,
                 TimelineHistory.GetFileName(timeline),
-                "history"
-            );
-            await context.Runner.RunAsync(
-                new("/bin/sh", ["-c", script]) { WorkingDirectory = _server.Data },
+                "history",
                 NewPrograms.QueryTimeout,
                 cancellationToken
             );
