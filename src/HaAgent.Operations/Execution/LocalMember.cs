@@ -112,7 +112,8 @@ public sealed class LocalMember(
         }
         catch (Exception e) when (e is not OperationCanceledException && !operation.IsCommitted)
         {
-            // After a cutover, attempts are counted instead, because ANALYZE on a new version can cause a crash.
+            // A restart of the server is not a failure of the step, so plan the step again. After a cutover, the step
+            // itself may crash the new version each time, so there the failure counts as an attempt.
             if ((await ProbeAsync(cancellationToken))?.PostmasterStartTime != before.PostmasterStartTime)
             {
                 return null;

@@ -12,7 +12,9 @@ internal static partial class LogExcerpt
     {
         var lines = log.Select(line => line.Trim().Replace('\t', ' ')).Where(line => line.Length > 0).ToList();
         var errors = lines.FindAll(Error().IsMatch);
-        return string.Join('\n', (errors.Count > 0 ? errors : lines).TakeLast(MaxLines));
+        var relevant = errors.Count > 0 ? errors : lines;
+        var text = string.Join('\n', relevant.TakeLast(MaxLines));
+        return relevant.Count > MaxLines ? $"(the last {MaxLines} of {relevant.Count} lines)\n{text}" : text;
     }
 
     [GeneratedRegex(

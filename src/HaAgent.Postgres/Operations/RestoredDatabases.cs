@@ -46,7 +46,10 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
             : $"the cutover disables these subscriptions, which would skip the changes since the target and must be initialized again: {string.Join(", ", names)}";
     }
 
-    /// <summary>A publisher has discarded what this cluster once confirmed, and would continue after it.</summary>
+    /// <summary>
+    /// Disables the subscriptions. Their publishers would resume at the position that the cluster had confirmed before
+    /// the restore, and so skip the changes since the target.
+    /// </summary>
     /// <remarks>ALTER SUBSCRIPTION makes the same change, but needs a database that allows connections.</remarks>
     public Task DisableSubscriptionsAsync() =>
         session.ExecuteAsync("UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subenabled");

@@ -11,7 +11,7 @@ namespace HaAgent.Dcs.Kubernetes.Membership;
 
 /// <summary>Implements <see cref="IDcsLock"/> on the leader record. Calls must not overlap.</summary>
 /// <remarks>
-/// Kubernetes has no leases, so each member decides by its own clock when a record that has not changed has expired.
+/// Kubernetes objects do not expire, so each member decides by its own clock when an unchanged record has expired.
 /// Every call checks a snapshot of the objects, and then writes the leader object on the condition that it still has
 /// the version in that snapshot. Each <c>Check</c> method returns a refusal, or null. See
 /// docs/adr/0072-kubernetes-backend.md.
