@@ -57,16 +57,7 @@ public class UpgradeResultTests : OperationsTestBase
     [Fact]
     public async Task NamesTheIndexes_ThatANewUnicodeVersionAffects()
     {
-        var programs = Environment.GetEnvironmentVariable("HAAGENT_TEST_PG17_BIN");
-        Assert.SkipWhen(programs is null, "This test needs HAAGENT_TEST_PG17_BIN.");
-        var node = await StartAsync(
-            DefaultCluster with
-            {
-                Nodes = 1,
-                LocalOverrides = Json($$$"""{"postgresql": {"bin_dir": "{{{programs}}}"}}"""),
-            },
-            Options
-        );
+        var node = await StartVersion17Async();
         await node.QueryAsync(
             """
             CREATE TABLE words (w text COLLATE pg_c_utf8 PRIMARY KEY);
@@ -87,6 +78,21 @@ public class UpgradeResultTests : OperationsTestBase
             expected: "after the upgrade: public.lowered in postgres, public.mail_pkey in postgres, public.wrapped in postgres;"
         );
         await RunAsync(Upgrade, expected: "pg_upgrade: Checking for objects affected by Unicode update");
+    }
+
+    [Fact]
+    public async Task KeepsALogicalSlotAndAnIcuDatabase()
+    {
+        var node = await StartVersion17Async();
+        await node.QueryAsync("CREATE DATABASE icu TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de'");
+        await RunAsync("edit-config --force -s slots.cdc.database=icu -s slots.cdc.plugin=pgoutput");
+        const string Slots = "SELECT count(*) FROM pg_replication_slots WHERE database = 'icu'";
+        await Eventually.HoldsAsync("the slot exists", LongTimeout, async () => await node.QueryAsync(Slots) == "1");
+
+        await RunAsync(Upgrade, expected: "the logical slot cdc has no consumer");
+
+        Assert.Equal("1", await node.QueryAsync(Slots));
+        Assert.Null(await Cluster.ReadDcsKeyAsync("haagent/recreated_slots"));
     }
 
     [Fact]
@@ -133,6 +139,21 @@ public class UpgradeResultTests : OperationsTestBase
         await upgrade;
         Assert.Contains(FindFiles("pg_upgrade_dump_*.log"), path =>
             path.Contains(".haagent-logs/", StringComparison.Ordinal)
+        );
+    }
+
+    private Task<TestNode> StartVersion17Async()
+    {
+        var programs = Environment.GetEnvironmentVariable("HAAGENT_TEST_PG17_BIN");
+        Assert.SkipWhen(programs is null, "This test needs HAAGENT_TEST_PG17_BIN.");
+        return StartAsync(
+            DefaultCluster with
+            {
+                Nodes = 1,
+                DcsOverrides = Json("""{"postgresql": {"parameters": {"wal_level": "logical"}}}"""),
+                LocalOverrides = Json($$$"""{"postgresql": {"bin_dir": "{{{programs}}}"}}"""),
+            },
+            Options
         );
     }
 }
