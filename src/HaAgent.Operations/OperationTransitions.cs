@@ -59,7 +59,7 @@ public static class OperationTransitions
         };
 
         static bool IsDone(FinishedStep finished) =>
-            finished is { Outcome.Error: null, Step.Action: not StepAction.CheckResult };
+            finished.Outcome.Error is null && !StepType.Of(finished.Step).ChecksOtherSteps;
     }
 
     /// <summary>Rolls a cutover back if that is possible, and otherwise only ends the operation.</summary>
@@ -96,9 +96,7 @@ public static class OperationTransitions
         }
 
         // The final check is expected to fail after another step has, so do not keep the operator waiting for it.
-        var isExpected =
-            step.Action == StepAction.CheckResult
-            && operation.Finished.Any(finished => finished.Outcome.Error is not null);
+        var isExpected = StepType.Of(step).ChecksOtherSteps && operation.DeferredError is not null;
         return StepType.Of(step).IsRetried && !isExpected && operation.Attempts + 1 < StepType.MaxAttempts
             ? operation with
             {
@@ -123,11 +121,11 @@ public static class OperationTransitions
             return operation with { State = OperationState.RolledBack };
         }
 
-        return Array.Find(operation.Finished, finished => finished.Outcome.Error is not null) is { } deferred
+        return operation.DeferredError is { } error
             ? operation with
             {
                 State = OperationState.Failed,
-                Failure = new(deferred.Outcome.Error),
+                Failure = new(error),
             }
             : operation with
             {

@@ -77,13 +77,18 @@ public sealed record ClusterOperation(
     [JsonIgnore]
     public bool IsCommitted => HasFinished(StepAction.Commit) && !HasFinished(StepAction.RestoreKeys);
 
+    /// <summary>The error of the first step that has failed without stopping the later steps, or null.</summary>
+    [JsonIgnore]
+    public string? DeferredError =>
+        Finished.Select(finished => finished.Outcome.Error).FirstOrDefault(error => error is not null);
+
     /// <summary>Whether the operation can continue at its current step. Any other must start again.</summary>
     [JsonIgnore]
     public bool CanContinue =>
         State switch
         {
             OperationState.Waiting => true,
-            OperationState.Failed => IsCutover || Finished.Any(finished => finished.Outcome.Error is not null),
+            OperationState.Failed => IsCutover || DeferredError is not null,
             OperationState.Aborted => IsCommitted,
             _ => false,
         };
@@ -124,6 +129,8 @@ public sealed record ClusterOperation(
                 OperationState.Aborted when IsCommitted =>
                     $"the {Request} was aborted after its cutover, so the cluster keeps the new data",
                 OperationState.Aborted => $"the {Request} was aborted",
+                _ when IsCommitted && !HasFinished(StepAction.StartPrimary) =>
+                    $"the {Request} has stopped the cluster, but has not started the new primary: {Failure?.Error}",
                 _ when IsCommitted => $"the {Request} has replaced the data, but is incomplete: {Failure?.Error}",
                 _ when Current is null => $"the {Request} has failed: {Failure?.Error}",
                 _ => $"the {Request} has failed on {Current.Member}: {Failure?.Error}",

@@ -111,5 +111,14 @@ public sealed class StepFailedException(string message, string? detail = null) :
 {
     public StepOutcome Outcome => new(Message, detail);
 
+    /// <summary>Fails the step with this message unless the condition holds.</summary>
+    public static void Require(bool condition, string failure)
+    {
+        if (!condition)
+        {
+            throw new StepFailedException(failure);
+        }
+    }
+
     public StepOutcome ToWarning(string effect) => new(Detail: detail) { Warning = $"{effect}: {Message}" };
 }

@@ -14,8 +14,6 @@ internal class ArchiveWalStep : StepType
 
     internal override Task<StepOutcome?> ExecuteAsync(StepContext step) =>
         step.RunAsPrimaryAsync(async () =>
-        {
-            await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation);
-            return new();
-        });
+            new() { IsArchiving = await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation) }
+        );
 }

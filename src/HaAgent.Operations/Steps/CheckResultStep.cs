@@ -1,12 +1,15 @@
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Execution;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 
 /// <summary>Proves on the servers themselves that the cluster works as well as before the operation.</summary>
 internal sealed class CheckResultStep : StepType
 {
+    public override bool ChecksOtherSteps => true;
+
     public override bool IsRetried => true;
 
     public override FailureEffect OnFailure => FailureEffect.Defer;
@@ -64,13 +67,25 @@ internal sealed class CheckResultStep : StepType
 
     private static async Task<string?> CheckArchiveAsync(StepContext step)
     {
-        // An upgrade does not begin unless the archive works.
-        var hasWorkedBefore = step.Operation.IsCutover
-            ? step.Operation.GetOutcome(StepAction.TryArchiveWal)?.Warning is null
-            : step.Operation.Finished.Any(finished => finished.Outcome.IsArchiving);
-        return hasWorkedBefore && await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation)
-            ? "a new WAL segment is in the archive"
-            : null;
+        var operation = step.Operation;
+        var hasWorkedBefore = operation.Finished.Any(finished => finished.Outcome.IsArchiving);
+
+        // A cluster without a primary could not try its archive, but a restore has just read from it.
+        var isUntried =
+            operation.Request.Kind == OperationKind.Restore && !operation.HasFinished(StepAction.TryArchiveWal);
+        if (!hasWorkedBefore && !isUntried)
+        {
+            return null;
+        }
+
+        if (await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation))
+        {
+            return "a new WAL segment is in the archive";
+        }
+
+        // Turning archive_mode off can be the purpose of a rollout.
+        Require(isUntried || !operation.IsCutover, "archiving is no longer configured");
+        return "archiving is turned off";
     }
 
     private static async Task<string?> CheckReplicasAsync(StepContext step)
@@ -90,6 +105,14 @@ internal sealed class CheckResultStep : StepType
         {
             await step.DelayAsync(TimeSpan.FromSeconds(poll == 0 ? 0 : 0.5));
             missing.ExceptWith((await step.PollOthersAsync()).Where(IsFollowing).Select(peer => peer.Name.Value));
+
+            // The leader itself sees the replicas whose REST API it cannot reach.
+            var senders = (await step.Member.ProbeAsync(step.Cancellation))?.WalSenders ?? [];
+            missing.ExceptWith(
+                senders
+                    .Where(sender => sender.CanAcknowledge && sender.Flushed >= target)
+                    .Select(sender => sender.ApplicationName)
+            );
         }
 
         Require(missing.Count == 0, $"replication to {string.Join(", ", expected.Intersect(missing))} does not work");

@@ -1,5 +1,6 @@
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Execution;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 

@@ -11,5 +11,10 @@ internal sealed class DiscardOldStep : StepType
     public override string Describe(string member) => $"delete any data from before a restore on {member}";
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step) =>
-        new() { Note = await step.Tools.DiscardKeptDataAsync() ? null : $"{step.Member.Status.Name} has none." };
+        new()
+        {
+            Note = await step.Tools.DiscardKeptDataAsync()
+                ? null
+                : $"{step.Member.Status.Name} has no data from before a restore.",
+        };
 }

@@ -32,15 +32,23 @@ internal sealed class LinkReplicaStep : AfterCutoverStep
 
             var primary = step.Member.Status.View?.GetLeaderUpstream()
                 ?? throw new StepFailedException("there is no leader");
-            await step.Tools.Upgrade.LinkAsync(primary, step.Cancellation);
+            try
+            {
+                await step.Tools.Upgrade.LinkAsync(primary, step.Cancellation);
+            }
+            catch (StepFailedException e) when (BlocksCommits(step) && step.Operation.Attempts > 0)
+            {
+                // A third attempt would begin only after a whole ttl.
+                return e.ToWarning(effect);
+            }
+
             await step.ReadDirectoryAsync();
         }
 
         try
         {
             // Synchronous commits wait for this step, so the wait is short and is not retried.
-            var blocksCommits = step.Cluster.Sync.IsActive && step.Cluster.Operations.AwaitsLinkedReplica();
-            var timeout = blocksCommits ? TimeSpan.FromSeconds(30) : LocalMember.Timeout;
+            var timeout = BlocksCommits(step) ? TimeSpan.FromSeconds(30) : LocalMember.Timeout;
             await step.Member.CatchUpAsync(step.Operation, timeout, step.Cancellation);
             return new();
         }
@@ -49,4 +57,7 @@ internal sealed class LinkReplicaStep : AfterCutoverStep
             return e.ToWarning(effect);
         }
     }
+
+    private static bool BlocksCommits(StepContext step) =>
+        step.Cluster.Sync.IsActive && step.Cluster.Operations.AwaitsLinkedReplica();
 }

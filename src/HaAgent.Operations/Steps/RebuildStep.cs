@@ -1,6 +1,7 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Execution;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 

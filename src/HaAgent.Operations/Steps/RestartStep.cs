@@ -5,6 +5,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Operations.Execution;
 using HaAgent.Runtime.Status;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 

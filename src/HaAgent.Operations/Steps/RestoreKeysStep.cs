@@ -1,6 +1,7 @@
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Operations.Execution;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 

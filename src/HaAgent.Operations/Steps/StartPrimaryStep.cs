@@ -4,6 +4,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 using HaAgent.Operations.Execution;
 using HaAgent.Runtime.Status;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Operations.Steps;
 

@@ -11,6 +11,9 @@ public abstract class StepType
     /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
     public virtual bool IsCheck => false;
 
+    /// <summary>Whether the step checks the result of the others, so that it runs again whenever they do.</summary>
+    public virtual bool ChecksOtherSteps => false;
+
     /// <summary>Whether a cutover runs the step on several members. Any other step of a cutover runs once.</summary>
     public virtual bool IsPerMember => false;
 
@@ -88,14 +91,6 @@ public abstract class StepType
     /// <returns>Null if the step must be planned again, as after a leader change.</returns>
     /// <exception cref="StepFailedException">The step has failed.</exception>
     internal abstract Task<StepOutcome?> ExecuteAsync(StepContext step);
-
-    protected static void Require(bool condition, string failure)
-    {
-        if (!condition)
-        {
-            throw new StepFailedException(failure);
-        }
-    }
 }
 
 /// <summary>Each value includes the previous ones.</summary>

@@ -7,6 +7,7 @@ using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
+using static HaAgent.Model.Operations.StepFailedException;
 
 namespace HaAgent.Postgres.Operations;
 
@@ -236,6 +237,11 @@ internal sealed class DataExchange(ServerContext context, long generation)
         }
         else if (!KeepsOld && isReplacementRunning)
         {
+            if (HasOld && !IsSameCluster(state))
+            {
+                return true; // The old data may be the last copy of its cluster, so it is left to the operator.
+            }
+
             await DeleteOldAsync(isReplacementRunning);
         }
 
@@ -276,13 +282,15 @@ internal sealed class DataExchange(ServerContext context, long generation)
 
     public static bool HasData(string directory) => Directory.Exists(Path.Join(directory, Global));
 
-    private static void Require(bool condition, string failure)
-    {
-        if (!condition)
-        {
-            throw new StepFailedException(failure);
-        }
-    }
+    /// <summary>Returns false if the data directory holds an unrelated cluster, as after a new bootstrap.</summary>
+    private bool IsSameCluster(LastingState state) =>
+        ReadSystemIdentifier(Live) is { } live
+        && (live == state.Generation?.SystemIdentifier || live == ReadSystemIdentifier(Old));
+
+    private static string? ReadSystemIdentifier(string directory) =>
+        Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
+            ? PgControlFile.TryParse(File.ReadAllBytes(path), out _)?.SystemIdentifier
+            : null;
 
     private static string? HashControlFile(string directory) =>
         Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
@@ -336,7 +344,8 @@ internal sealed class DataExchange(ServerContext context, long generation)
         MoveFromDataDirectory(New);
         Files.Delete(ReadyMarker);
 
-        // An empty link belongs to a tablespace whose files have already moved to its location.
+        // An interrupted installation may have moved the files of a tablespace without changing its link. Complete
+        // that move, so that the files can be found and deleted.
         ListEntries(Path.Join(New, "pg_tblspc")).FindAll(link => ListEntries(link) is []).ForEach(MoveTablespaceIn);
         var placed = FindTablespaces(New).Where(linked => FindLocation(linked.Link) is null);
         Files.Delete(placed.SelectMany(ListOwnEntries));

@@ -104,6 +104,17 @@ public sealed class DataExchangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task KeepsTheOldData_IfAnUnrelatedClusterRunsInItsPlace()
+    {
+        await PrepareAndInstallAsync(isRestore: false);
+        RunServer();
+
+        await Exchange.CleanUpAsync(LastingState.None, isReplacementRunning: true);
+
+        Assert.Equal("old", Identify(Exchange.Old));
+    }
+
+    [Fact]
     public async Task KeepsTheNewData_OnceAServerHasRunOnIt()
     {
         await PrepareAndInstallAsync(isRestore: true);
