@@ -287,10 +287,13 @@ internal sealed class DataExchange(ServerContext context, long generation)
         ReadSystemIdentifier(Live) is { } live
         && (live == state.Generation?.SystemIdentifier || live == ReadSystemIdentifier(Old));
 
-    private static string? ReadSystemIdentifier(string directory) =>
-        Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
-            ? PgControlFile.TryParse(File.ReadAllBytes(path), out _)?.SystemIdentifier
-            : null;
+    private static string? ReadSystemIdentifier(string directory)
+    {
+        // pg_upgrade renames the control file of the old data.
+        var control = Path.Join(directory, PgControlFile.RelativePath);
+        var path = Array.Find([control, control + ".old"], File.Exists);
+        return path is null ? null : PgControlFile.TryParse(File.ReadAllBytes(path), out _)?.SystemIdentifier;
+    }
 
     private static string? HashControlFile(string directory) =>
         Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
