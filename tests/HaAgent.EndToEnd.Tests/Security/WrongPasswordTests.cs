@@ -104,8 +104,7 @@ public class WrongPasswordTests : ClusterTestBase
         Assert.True(Node.Agent.Send(Signal.Hangup));
         Assert.True(Node.Agent.Send(Signal.User2));
         await Eventually.HoldsAsync("the agent refuses to restart", LongTimeout, () =>
-            Node.ReadLogTail(1000)
-                .Contains($"would not start (exit code 1): etcd3.username = '{User}'", StringComparison.Ordinal)
+            Node.ReadLogTail(1000).Contains("etcd cannot be read at the new etcd3.password", StringComparison.Ordinal)
         );
 
         await Cluster.Etcd.ChangePasswordAsync(User, NextPassword);
