@@ -154,7 +154,11 @@ public class WriteProbeTests
         }
 
         var processes = LinuxProcesses.FindByWorkingDirectory(a.Options.DataDirectory);
-        Assert.InRange(processes.Count(process => process.Title.EndsWith(" waiting", StringComparison.Ordinal)), 0, 3);
+        var waiting = processes
+            .Select(process => process.Title)
+            .Where(title => title.EndsWith(" waiting", StringComparison.Ordinal))
+            .ToList();
+        Assert.True(waiting.Count <= 3, string.Join('\n', waiting));
         await WhileSuspendedAsync(a.Pid, async () =>
             Assert.Equal(WriteFault.NoResponse, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server)
         );
