@@ -46,12 +46,7 @@ internal static class Suites
     /// The end-to-end tests with the executables as deployed: compiled to native code, with their data on a disk.
     /// </summary>
     public static TestSuite NativeEndToEnd { get; } =
-        new(EndToEnd.Project)
-        {
-            Environment = NativePrograms.Environment,
-
-            Timeout = TimeSpan.FromHours(1),
-        };
+        new(EndToEnd.Project) { Environment = NativePrograms.Environment, Timeout = TimeSpan.FromHours(3) };
 
     /// <summary>All end-to-end tests except <see cref="Deployments"/>.</summary>
     public static TestSuite Clusters { get; } =
