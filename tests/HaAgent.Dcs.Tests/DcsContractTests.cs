@@ -28,6 +28,45 @@ public abstract class DcsContractTests
 
     protected Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData(DcsRecord.Sync)]
+    [InlineData(DcsRecord.Config)]
+    [InlineData(DcsRecord.Challenge)]
+    public Task TakesOverTheLock_OnlyIfNothingHasChanged(DcsRecord? changed) =>
+        TestAsync(async () =>
+        {
+            var (a, b) = (StartAgent("a"), StartAgent("b"));
+            if (b.EarlyTakeover is not { } takeover)
+            {
+                Assert.Matches("Consul|ZooKeeper", b.Name);
+                return;
+            }
+
+            await WriteAsync(a, DcsRecord.Config, "{}");
+            await a.AcquireAsync(null, Deadline, Cancellation);
+            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            await WriteAsync(b, DcsRecord.Challenge, "b");
+            Assert.True(await takeover.RefreshAsync(Deadline, Cancellation));
+            var basis = GetLatest(b);
+            if (changed is { } record)
+            {
+                await WriteAsync(a, record, """{"leader":"a"}""");
+                await takeover.RefreshAsync(Deadline, Cancellation);
+            }
+
+            var result = await takeover.TakeOverAsync(basis, Deadline, Cancellation);
+
+            var isDeposed = changed is null;
+            Assert.Equal(isDeposed ? LeaseOutcome.Held : LeaseOutcome.NotHeld, result.Outcome);
+            var after = await ReadFreshAsync(a);
+            Assert.Equal(isDeposed, after.FindMember(new("a")) is null);
+            Assert.Equal(
+                isDeposed ? WriteOutcome.Conflict : WriteOutcome.Written,
+                await WriteWhileLeadingAsync(a, "a", after.Sync.Version)
+            );
+        });
+
     [Fact]
     public Task ReturnsEmptyCluster_BeforeFirstWrite() =>
         TestAsync(async () =>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Running;
 using HaAgent.Simulation.Scenarios;
@@ -12,6 +13,7 @@ internal static class Program
         sim COUNT [--from SEED] [--dcs DCS] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
             Run COUNT random histories.
             --dcs          run only the seeds that draw etcd, consul, kubernetes or zookeeper
+            --takeover     run only the seeds whose settings allow an early takeover
             --first        stop at the first violation
             --invariants   fail only on violations of these invariants
             --no-coverage  do not check the coverage requirements
@@ -62,7 +64,11 @@ internal static class Program
             return 2;
         }
 
-        var batch = new HistoryBatch { Backend = isKnownDcs ? backend : null };
+        var batch = new HistoryBatch
+        {
+            Backend = isKnownDcs ? backend : null,
+            RequiresEarlyTakeover = args.Contains("--takeover"),
+        };
         batch.Run(
             GetNumberOption(args, "--from") ?? 1,
             count,
@@ -76,6 +82,11 @@ internal static class Program
         }
 
         SimReportWriter.WriteSummary(batch, Console.Out);
+        if (batch.RequiresEarlyTakeover)
+        {
+            Console.WriteLine($"{batch.Coverage.GetValueOrDefault(EarlyTakeoverChecker.Counter)} early takeovers");
+        }
+
         foreach (var failed in batch.Failed.Take(args.Contains("--quiet") ? 0 : 3))
         {
             SimReportWriter.WriteFailure(failed, Console.Out);

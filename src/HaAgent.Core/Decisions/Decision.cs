@@ -40,6 +40,9 @@ public abstract record Decision
         public LockOrigin Origin { get; init; }
     }
 
+    /// <summary>Take the leader lock from its holder, unless the DCS has changed since the snapshot.</summary>
+    public sealed record TakeOverLock(ClusterState Basis, Reason Reason) : Decision(Reason);
+
     /// <summary>Overwrite the leader key after a DCS rollback, if the key still has the expected version.</summary>
     public sealed record ReclaimLock(DcsVersion ExpectedVersion, Reason Reason) : Decision(Reason);
 

@@ -1,3 +1,4 @@
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Failsafe;
 using HaAgent.Core.State.Lease;
@@ -117,6 +118,7 @@ public sealed partial record NodeState
             Leadership = Leadership.WithLeaseResult(completed),
             Failsafe = Leadership.HasConfirmedAuthority ? Failsafe : Failsafe.WithNewAuthority(),
             Server = Server.WithLockHeld(),
+            Suspicion = Suspicion?.WithLockConfirmed(),
 
             // Unless this was a renewal, the lock is newly acquired. Reset the promotion state then, because another
             // leader may have used the reserved timeline ID in the meantime.
@@ -140,6 +142,8 @@ public sealed partial record NodeState
             PromiseGiven given => this with { Failsafe = Failsafe.WithPromise(given.Promise) },
             FailsafeListWriteStarted => this with { Failsafe = Failsafe.WithListWriteStarted() },
             FailsafeListWriteEnded ended => this with { Failsafe = Failsafe.WithListWritten(ended.Members) },
+            HostsProbed round => this with { Suspicion = HostSuspicion.Update(Suspicion, round) },
+            HostProbingStopped => this with { Suspicion = null },
             PeerPollStarted started => this with { Peers = Peers.WithPollStarted(started.At) },
             PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
             PeerPollEnded => this with { Peers = Peers.WithPollEnded() },

@@ -115,7 +115,11 @@ public sealed partial record NodeState
 
     private NodeState TrackLockOrigin(NodeView view)
     {
-        if (view.HasOtherLeader())
+        // The snapshot shows the other leader until the request for an early takeover has taken effect.
+        var mayBeTakingOver =
+            Leadership.Origin == LockOrigin.EarlyTakeover
+            && (Suspicion is not null || Leadership.PendingDcsRequest != DcsRequest.None);
+        if (view.HasOtherLeader() && !mayBeTakingOver)
         {
             return this with { Leadership = Leadership.WithOrigin(LockOrigin.Inherited) };
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Failsafe;
 using HaAgent.Core.State.Lease;
@@ -57,6 +58,9 @@ public sealed partial record NodeState
     /// streaming and is behind the leader.
     /// </summary>
     public ReplicationStall? ReplicationStall { get; internal init; }
+
+    /// <summary>Null while the hosts that are probed for an early takeover respond, or if none is probed.</summary>
+    public HostSuspicion? Suspicion { get; private init; }
 
     public PeerPollState Peers { get; internal init; } = new();
     public StandbyProgress Replication { get; internal init; } = StandbyProgress.None;

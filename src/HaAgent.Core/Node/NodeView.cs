@@ -66,6 +66,9 @@ public sealed record NodeView(
     /// <summary>The state of the floating IP addresses, or null if none is configured.</summary>
     public FloatingIpReading? FloatingIp { get; init; }
 
+    /// <summary>Whether the backend has <see cref="IDcs.EarlyTakeover"/>.</summary>
+    public bool SupportsEarlyTakeover { get; init; } = true;
+
     /// <summary>How long leases last in this cluster's DCS.</summary>
     public LeaseTerms LeaseTerms { get; init; } = LeaseTerms.Exact;
 

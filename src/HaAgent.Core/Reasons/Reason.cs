@@ -233,6 +233,9 @@ public enum ReasonId
     YieldingToRequestedCandidate,
     AcquiringAsRequestedCandidate,
     AcquiringAsBestCandidate,
+    TakingOverEarly,
+    EarlyTakeoverPolling,
+    EarlyTakeoverObserved,
     AcquiringAsPrimary,
 
     // Write gate (the checks before a server becomes writable)

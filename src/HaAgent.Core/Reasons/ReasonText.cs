@@ -266,6 +266,11 @@ public static class ReasonText
                 $"timeline {facts.LocalTimeline} has diverged from the leader {facts.Node}, so this replica neither streams nor serves reads. The settings allow no automatic repair. Run haagentctl reinit",
             (ReasonId.RewindFailed, var facts) =>
                 $"pg_rewind from {facts.Node} failed, so this replica neither streams nor serves reads. The warning \"rewind failed\" in this log gives the cause. Fix it and restart the agent, or run haagentctl reinit",
+            (ReasonId.EarlyTakeoverPolling, _) => "polling the other synchronous standbys before an early takeover",
+            (ReasonId.TakingOverEarly, var facts) =>
+                $"early takeover: the host of {facts.Node} does not respond, and no member has answered the challenge",
+            (ReasonId.EarlyTakeoverObserved, var facts) =>
+                $"the host of {facts.Node} does not respond, and this node would take over now if haagent.early_takeover were on",
             (ReasonId.ReadyToTakeOver, var facts) => $"ready to take over from {facts.Node}",
             (ReasonId.ReservingTimeline, var facts) =>
                 $"reserving timeline {facts.LocalTimeline} in the DCS before the promotion",

@@ -29,6 +29,11 @@ internal static class ChangeValidator
     )
     {
         CheckResumedArchiving(context, before, after);
+        if (FailoverSchema.FindTakeoverRefusal(before, after, context.Dcs.Name) is { } refusal)
+        {
+            throw CreateRejection(refusal);
+        }
+
         var changes = DynamicDocument.CreatePatch(before, after);
         var validated = CheckedConfig.Validate(after);
         var invalid = validated.Invalid.ToLookup(setting => setting.IsTouchedBy(changes));

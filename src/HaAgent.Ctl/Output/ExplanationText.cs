@@ -28,6 +28,11 @@ internal sealed class ExplanationText(bool useColor)
         }
 
         AppendLine("", explanation.Forecast, explanation.Successors.IsEmpty ? AnsiColor.Red : AnsiColor.Bold);
+        if (explanation.EarlyTakeover is { } takeover)
+        {
+            AppendLine("", takeover);
+        }
+
         foreach (var site in explanation.Sites)
         {
             AppendLine("", $"If site {site.Name} is lost, {site.Outcome}.", site.IsTolerated ? null : AnsiColor.Yellow);

@@ -24,13 +24,14 @@ namespace HaAgent.Dcs.Etcd;
 /// watch keeps the cache current.
 /// </summary>
 /// <remarks>See docs/configure/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
-internal sealed class EtcdDcs : CachingDcs, IAgentDcs
+internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
 {
     private readonly EtcdOptions _options;
     private readonly EtcdClient _client;
     private readonly EtcdConnection _connection;
     private readonly EtcdLease _lease;
     private readonly EtcdLeaderLock _leaderLock;
+    private readonly HedgedRefresh _hedgedRefresh;
     private readonly EtcdWatch _watch;
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
@@ -48,6 +49,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
         _lease = new EtcdLease(connection);
         var refresher = new KeyCacheRefresher(connection, Cache, _keys);
         _leaderLock = new EtcdLeaderLock(connection, _client, _lease, refresher, options, Ownership);
+        _hedgedRefresh = new HedgedRefresh(connection, refresher);
         _watch = new EtcdWatch(connection, refresher);
 
         // In Patroni, a section with this name selects the v2 API.
@@ -60,6 +62,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
     public string Name => EtcdBackend.ProductName;
 
     public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
+    public IDcsTakeover EarlyTakeover => this;
 
     public IJoinCheck? JoinCheck { get; }
 
@@ -165,6 +169,12 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs
         Instant deadline,
         CancellationToken cancellationToken
     ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
+
+    public Task<bool> RefreshAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _hedgedRefresh.RunAsync(new(deadline, cancellationToken));
+
+    public Task<LeaseResult> TakeOverAsync(ClusterState basis, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.TakeOverAsync(basis, new(deadline, cancellationToken));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));

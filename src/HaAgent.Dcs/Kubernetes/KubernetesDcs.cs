@@ -13,7 +13,7 @@ namespace HaAgent.Dcs.Kubernetes;
 
 /// <summary>Implements the agent's DCS on the annotations of Pods, and of Endpoints or ConfigMaps.</summary>
 /// <remarks>See docs/adr/0072-kubernetes-backend.md.</remarks>
-internal sealed class KubernetesDcs : CachingDcs, IAgentDcs
+internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
 {
     private readonly ObjectStore _store;
     private readonly KubernetesLeaderLock _leaderLock;
@@ -35,6 +35,8 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs
     public string Name => KubernetesOptions.ProductName;
 
     public LeaseTerms LeaseTerms => LeaseTerms.Exact;
+
+    public IDcsTakeover EarlyTakeover => this;
 
     public string LastFailure =>
         Connection.LastError is { } error ? $"{Connection.Server.Authority}: {error.Message}" : "";
@@ -74,6 +76,12 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs
         Instant deadline,
         CancellationToken cancellationToken
     ) => ThenUpdateLabelsAsync(_leaderLock.AcquireAsync(syncVersion, new(deadline, cancellationToken)));
+
+    public async Task<bool> RefreshAsync(Instant deadline, CancellationToken cancellationToken) =>
+        await ReadFreshAsync(deadline, cancellationToken) is DcsReading.Available;
+
+    public Task<LeaseResult> TakeOverAsync(ClusterState basis, Instant deadline, CancellationToken cancellationToken) =>
+        ThenUpdateLabelsAsync(_leaderLock.TakeOverAsync(basis, new(deadline, cancellationToken)));
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         ThenUpdateLabelsAsync(_leaderLock.ForceAcquireAsync(new(deadline, cancellationToken)));

@@ -68,6 +68,7 @@ public static class ClusterStateParser
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
+            ChallengeVersion = Find(DcsKeys.Challenge)?.Version ?? DcsVersion.Absent,
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
             Operations = ReadOperations(Find, last.Operations, problems),

@@ -33,6 +33,7 @@ public sealed class DcsKeys
     internal const string Operation = "haagent/operation";
     internal const string LastingState = "haagent/state";
     internal const string Backup = "haagent/backup";
+    internal const string Challenge = "haagent/challenge";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
@@ -83,6 +84,7 @@ public sealed class DcsKeys
             DcsRecord.Operation => Operation,
             DcsRecord.LastingState => LastingState,
             DcsRecord.Backup => Backup,
+            DcsRecord.Challenge => Challenge,
             DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };

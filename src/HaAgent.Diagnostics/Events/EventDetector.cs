@@ -28,6 +28,7 @@ internal sealed class EventDetector
     private readonly ServerStopTracker _stops;
     private readonly SharedEventDetector _shared;
     private readonly ProblemReporter _problems;
+    private readonly EarlyTakeoverReporter _earlyTakeover;
     private bool _hasStarted;
     private JobEnded? _endedJob;
     private EventInitiator _jobRule = EventInitiator.Agent;
@@ -46,6 +47,7 @@ internal sealed class EventDetector
         _stops = new ServerStopTracker(sink, _writer);
         _shared = new SharedEventDetector(sink, scope, new LeaderChangeTracker(_stops, logger));
         _problems = new ProblemReporter(sink, _writer);
+        _earlyTakeover = new EarlyTakeoverReporter(_writer, logger);
     }
 
     /// <summary>
@@ -75,6 +77,7 @@ internal sealed class EventDetector
         ReportStalledSyncStandbys(view);
         _stops.Update(view, result);
         _shared.Update(view, result);
+        _earlyTakeover.Update(view, result);
         ReportDecision(view, result);
         if (SlotCopies.DescribeAcceptedLoss(view, result.Decision) is { } loss)
         {

@@ -74,6 +74,11 @@ public static class LeaderChangeReport
             return $"{leader} was promoted while it already held the leader lock";
         }
 
+        if (takeover.FailedProbes is not null)
+        {
+            return $"early takeover from {previous.Name} to {leader}: the host of {previous.Name} stopped responding";
+        }
+
         var cause = findings.Stop?.Cause ?? InferCause(previous, takeover, findings);
         return (request, isFailure) switch
         {
@@ -114,6 +119,12 @@ public static class LeaderChangeReport
     private static (Instant At, bool IsEstimated)? FindStart(Takeover takeover, TakeoverFindings findings)
     {
         var lastWal = findings.LastWalAt;
+        if (takeover.FailedProbes is { StartedAt: var probedAt })
+        {
+            // The host still responded to the previous probe, so older WAL only shows that the cluster was idle.
+            return (KeepIfBetween(lastWal, probedAt - ExactnessLimit, takeover.At) ?? probedAt, true);
+        }
+
         if (findings.Stop is { StoppedAt: { } stoppedAt } stop)
         {
             // Clients can still commit for a moment after a shutdown has been requested.
@@ -149,11 +160,20 @@ public static class LeaderChangeReport
         Instant start
     )
     {
-        var lockFreeAt = takeover.Loss?.At ?? takeover.At;
-        var detectedAt = IsFailure(takeover, findings) ? findings.Stop?.DetectedAt ?? lockFreeAt : start;
-        yield return ("detection", Instant.Min(detectedAt, takeover.At));
-        yield return ("fence", Instant.Min(findings.Stop?.FencedAt ?? lockFreeAt, takeover.At));
-        yield return ("lock", takeover.At);
+        if (takeover.FailedProbes is { } probes)
+        {
+            yield return ("detection", probes.EndedAt);
+            yield return ("challenge", takeover.At);
+        }
+        else
+        {
+            var lockFreeAt = takeover.Loss?.At ?? takeover.At;
+            var detectedAt = IsFailure(takeover, findings) ? findings.Stop?.DetectedAt ?? lockFreeAt : start;
+            yield return ("detection", Instant.Min(detectedAt, takeover.At));
+            yield return ("fence", Instant.Min(findings.Stop?.FencedAt ?? lockFreeAt, takeover.At));
+            yield return ("lock", takeover.At);
+        }
+
         yield return ("promotion", promotion.WritableAt);
         if (promotion.SynchronousAt is { } synchronousAt)
         {

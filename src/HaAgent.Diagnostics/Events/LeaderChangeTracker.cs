@@ -1,6 +1,8 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -27,6 +29,7 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
     private RequestSearch? _requestSearch;
     private EventInitiator? _acquiringRule;
     private string? _election;
+    private HostsProbed? _failedProbes;
     private TaskCompletionSource<PromotionTimes?>? _promotion;
     private Instant? _writableAt;
 
@@ -51,9 +54,11 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
         (_acquiringRule, _election) = result.Decision switch
         {
             Decision.AcquireLock => (EventInitiator.ForRule(result.RuleId), ElectionSummary.Describe(view)),
+            Decision.TakeOverLock => (EventInitiator.ForRule(result.RuleId), null),
             Decision.CreateFirstLock => (null, null),
             _ => (_acquiringRule, _election),
         };
+        _failedProbes = result.Decision is Decision.TakeOverLock ? view.State.Suspicion?.First : _failedProbes;
         return takeover;
     }
 
@@ -151,6 +156,10 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
         return new Takeover(key.Name, LastLeader, view.At)
         {
             Loss = _firstLoss,
+            FailedProbes = isSelf && view.State.Leadership.Origin == LockOrigin.EarlyTakeover ? _failedProbes : null,
+
+            // In etcd, an early takeover overwrites the key, which keeps its first version.
+            Term = key.FirstVersion == LastKey?.FirstVersion ? key.Version : key.FirstVersion,
             Request = request,
             RequestSearch = request is null ? null : _requestSearch,
             Rule = isElected ? _acquiringRule : null,

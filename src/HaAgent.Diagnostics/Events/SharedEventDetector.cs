@@ -45,9 +45,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
 
     private void ReportTakeover(NodeView view, Takeover takeover)
     {
-        var term = takeover.HasKeptLock
-            ? $"{view.Utc.UtcTicks}"
-            : $"{leader.LastKey?.FirstVersion} {leader.LastKey?.LeaseId}";
+        var term = takeover.HasKeptLock ? $"{view.Utc.UtcTicks}" : $"{takeover.Term} {leader.LastKey?.LeaseId}";
         var shared = Create(view, EventKinds.LeaderChange, $"{takeover.Leader} {term}", message: "", takeover.Previous);
         var draft = shared.Draft with
         {

@@ -1,4 +1,5 @@
 using HaAgent.Core.State.Dcs;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -19,6 +20,12 @@ public sealed record Takeover(NodeName Leader, Member? Previous, Instant At)
 
     /// <summary>How the previous leader key disappeared; null if this member did not see the lock free.</summary>
     public LeaderLoss? Loss { get; init; }
+
+    /// <summary>In an early takeover, the first probes that the previous leader's host failed; else null.</summary>
+    public HostsProbed? FailedProbes { get; init; }
+
+    /// <summary>The version with which this term's leader key was written. All members see the same one.</summary>
+    public DcsVersion Term { get; init; }
 
     /// <summary>The operator's request in <c>/failover</c> that led to the change; null if there was none.</summary>
     public FailoverRequest? Request { get; init; }

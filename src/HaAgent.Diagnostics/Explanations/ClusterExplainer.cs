@@ -23,6 +23,7 @@ public static class ClusterExplainer
         {
             Summary = summary,
             Forecast = $"{premise}, {outcome}",
+            EarlyTakeover = EarlyTakeoverForecast.Describe(survey),
             Health = ClusterFindings.Assess(survey),
             Operations = [.. survey.Cluster.Operations.Describe()],
             Sites = SiteForecast.Predict(survey),

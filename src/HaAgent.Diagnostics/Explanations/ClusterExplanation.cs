@@ -14,6 +14,9 @@ public sealed record ClusterExplanation
     /// <summary>One or two sentences that state who would be promoted and what could be lost.</summary>
     public required string Forecast { get; init; }
 
+    /// <summary>One sentence on whether an early takeover would happen; null if the cluster cannot use one.</summary>
+    public string? EarlyTakeover { get; init; }
+
     /// <summary>The answers to the four questions, and the findings.</summary>
     public required Assessment Health { get; init; }
 

@@ -34,6 +34,7 @@ public static class ClusterFindings
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
             .. CheckFailover(survey),
+            .. EarlyTakeoverForecast.Find(survey),
             .. SiteForecast.Find(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),

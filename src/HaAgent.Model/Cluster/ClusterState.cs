@@ -67,6 +67,12 @@ public sealed record ClusterState
     /// <summary>The version of <c>/haagent/voluntary_failover</c>; see <see cref="VoluntaryFailover"/>.</summary>
     public DcsVersion VoluntaryFailoverVersion { get; init; }
 
+    /// <summary>
+    /// The version of <c>/haagent/challenge</c>. A synchronous standby creates that key when the leader's host does not
+    /// respond, and any member that knows the host to be alive deletes it. The value is the standby's name.
+    /// </summary>
+    public DcsVersion ChallengeVersion { get; init; }
+
     /// <summary>The connection poolers that a leader has paused; null if the key is absent or unreadable.</summary>
     public PoolerPause? PoolerPause { get; init; }
 

@@ -19,6 +19,9 @@ public interface IDcs : IDcsLock, IDcsMembership, IDcsRecords
     /// </summary>
     DcsReading Latest { get; }
 
+    /// <summary>Null if the backend does not support an early takeover.</summary>
+    IDcsTakeover? EarlyTakeover => null;
+
     /// <summary>Raised on an arbitrary thread after a change that may affect a decision.</summary>
     event Action<DcsChange>? Changed;
 
@@ -70,6 +73,7 @@ public enum DcsRecord
     Operation,
     LastingState,
     Backup,
+    Challenge,
 
     /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
     Leader,

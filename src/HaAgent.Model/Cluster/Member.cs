@@ -9,6 +9,9 @@ namespace HaAgent.Model.Cluster;
 /// <summary>The record that a member last published in its DCS key. Every field except the name is optional.</summary>
 public sealed record Member
 {
+    /// <summary>The value of <see cref="EarlyTakeover"/> if nothing on the member prevents a takeover.</summary>
+    public const string EarlyTakeoverReady = "ready";
+
     public required NodeName Name { get; init; }
 
     /// <summary>
@@ -111,6 +114,12 @@ public sealed record Member
 
     /// <summary>Whether the member's write probe fails (<c>haagent.write_fault</c>).</summary>
     public bool HasWriteFault { get; init; }
+
+    /// <summary>
+    /// <see cref="EarlyTakeoverReady"/>, or a clause that states what prevents that (<c>haagent.early_takeover</c>).
+    /// Null if the setting is off, or the member is neither the leader nor a synchronous standby.
+    /// </summary>
+    public string? EarlyTakeover { get; init; }
 
     /// <summary>
     /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and

@@ -91,7 +91,7 @@ public sealed record ClusterEvent
 /// <summary>One phase of a leader change.</summary>
 /// <param name="Name">
 /// <c>detection</c>, <c>fence</c>, <c>lock</c>, <c>promotion</c>, <c>sync</c> (only if commits had to wait for a
-/// synchronous standby) or <c>routing</c>.
+/// synchronous standby) or <c>routing</c>. In an early takeover, <c>challenge</c> replaces the second and third.
 /// </param>
 /// <param name="Ms">The duration in milliseconds.</param>
 public sealed record EventPhase(string Name, long Ms);
@@ -152,6 +152,7 @@ public sealed record EventInitiator
 public static class EventKinds
 {
     public const string LeaderChange = "leader_change";
+    public const string EarlyTakeover = "early_takeover";
     public const string LockRelease = "lock_release";
     public const string Fence = "fence";
     public const string Crash = "crash";
@@ -172,6 +173,7 @@ public static class EventKinds
     public static readonly ImmutableArray<string> All =
     [
         LeaderChange,
+        EarlyTakeover,
         LockRelease,
         Fence,
         Crash,

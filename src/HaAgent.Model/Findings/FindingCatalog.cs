@@ -52,6 +52,7 @@ public static class FindingCatalog
     public static readonly FindingKind GuardMissing = Add("guard_missing", Failover, Risk);
     public static readonly FindingKind TimingMargin = Add("timing_margin", Writes);
     public static readonly FindingKind TimingBlocked = Add("timing_blocked", Failover, Shared | InTable);
+    public static readonly FindingKind EarlyTakeover = Add("early_takeover", Failover, Shared);
     public static readonly FindingKind SettingInvalid = Add("setting_invalid", Failover, InTable);
     public static readonly FindingKind ReloadRejected = Add("reload_rejected", Failover);
     public static readonly FindingKind ArchiveIncomplete = Add("archive_incomplete", Restore);

@@ -270,6 +270,12 @@ public abstract record SqlReading
         /// </summary>
         public string SynchronousCommit { get; init; } = "on";
 
+        /// <summary>Whether a role or a database has a <c>synchronous_commit</c> that waits for no standby.</summary>
+        public bool HasLocalCommitOverride { get; init; }
+
+        /// <summary>The physical slots in <c>synchronized_standby_slots</c>, for which failover slots wait.</summary>
+        public ImmutableArray<string> SynchronizedStandbySlots { get; init; } = [];
+
         /// <summary>
         /// The effective <c>synchronous_standby_names</c>, from any configuration file; may be empty.
         /// </summary>

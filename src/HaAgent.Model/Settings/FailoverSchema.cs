@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using static HaAgent.Model.Settings.SettingTraits;
 using static HaAgent.Model.Settings.SettingTypes;
@@ -55,10 +56,23 @@ public static class FailoverSchema
     public static readonly Setting<TimeSpan> RaceBackoff = Section.Add("primary_race_backoff", Seconds(0), 0);
 
     /// <summary>
+    /// A synchronous standby <see href="docs/operate/early-takeover.md">replaces a lost host</see> without waiting for
+    /// its lease. <c>observe</c> only records when that would have happened.
+    /// </summary>
+    public static readonly Setting<EarlyTakeoverMode> EarlyTakeover = Section.Add(
+        "haagent.early_takeover",
+        new SettingType<EarlyTakeoverMode>(Create("off, observe or on", SettingKind.Text, ReadTakeoverMode))
+        {
+            Choices = ["off", "observe", "on"],
+        },
+        "off"
+    );
+
+    /// <summary>
     /// How long a <see href="docs/operate/failover.md#a-primary-that-is-alive-but-cannot-serve">write fault</see> may
     /// last before a failover or a restart in place. With <c>off</c>, the fault is only reported.
     /// </summary>
-    /// <value>as <c>ttl</c></value>
+    /// <value><c>ttl</c>, less <c>loop_wait</c> if the primary does not respond</value>
     public static readonly Setting<TimeSpan?> UnwritableTimeout = Section.Optional(
         "haagent.unwritable_timeout",
         OrOff(Duration(StepDownSettings.MinTimeoutSeconds)).OrNull()
@@ -76,6 +90,38 @@ public static class FailoverSchema
 
     /// <summary>The number of entries that <c>haagentctl history</c> keeps. 0 means all.</summary>
     public static readonly Setting<int> MaxHistory = Section.Add("max_timelines_history", Integer(0), 0);
+
+    /// <summary>Returns an error if a change leaves <see cref="EarlyTakeover"/> on where it cannot work.</summary>
+    /// <remarks>The installers set <c>observe</c> everywhere, and that must not block other changes.</remarks>
+    /// <param name="dcs">The name of the DCS, or of its section.</param>
+    public static string? FindTakeoverRefusal(JsonObject before, JsonObject after, string dcs) =>
+        CheckTakeover(before, dcs) is null ? CheckTakeover(after, dcs) : null;
+
+    private static string? CheckTakeover(JsonObject document, string dcs)
+    {
+        if (EarlyTakeover.ReadOrDefault(document) != EarlyTakeoverMode.On)
+        {
+            return null;
+        }
+
+        if (dcs.ToLowerInvariant() is "consul" or "zookeeper")
+        {
+            return $"haagent.early_takeover is not supported on {dcs}; set it to off";
+        }
+
+        return SyncSchema.Mode.ReadOrDefault(document) == SyncMode.Quorum
+            ? "haagent.early_takeover is not supported with synchronous_mode: quorum; set it to off"
+            : null;
+    }
+
+    /// <summary>YAML turns an unquoted <c>on</c> or <c>off</c> into a boolean.</summary>
+    private static EarlyTakeoverMode? ReadTakeoverMode(JsonNode? node) =>
+        ValueParsers.ParseBool(node) switch
+        {
+            true => EarlyTakeoverMode.On,
+            false => EarlyTakeoverMode.Off,
+            null => ValueParsers.GetText(node) == "observe" ? EarlyTakeoverMode.Observe : null,
+        };
 
     /// <summary>Reads <c>off</c> and the other false booleans, but not the number 0, as an infinite time.</summary>
     private static SettingType<TimeSpan> OrOff(SettingType<TimeSpan> type) =>

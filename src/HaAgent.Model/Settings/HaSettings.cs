@@ -42,6 +42,8 @@ public sealed record HaSettings
     /// <summary>The fixed time limit for a fast shutdown of the primary; zero if not set.</summary>
     public TimeSpan PrimaryStopTimeout { get; init; }
 
+    public EarlyTakeoverMode EarlyTakeover { get; init; }
+
     public StepDownSettings StepDown { get; init; } = StepDownSettings.Default;
 
     /// <summary>The <c>haagent.unwritable_timeout</c> that applies with this <c>ttl</c>.</summary>

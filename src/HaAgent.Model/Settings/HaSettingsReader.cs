@@ -46,6 +46,7 @@ public static class HaSettingsReader
             PrimaryStartTimeout = startTimeout ?? HaSettings.Default.PrimaryStartTimeout,
             IsPrimaryStartTimeoutSet = startTimeout is not null,
             PrimaryStopTimeout = FailoverSchema.StopTimeout.ReadOrDefault(document),
+            EarlyTakeover = FailoverSchema.EarlyTakeover.ReadOrDefault(document),
             StepDown = StepDownSettings.Read(document),
             Standby = standby,
             Sync = SyncSettings.Read(document),

@@ -118,7 +118,10 @@ internal static class PostgresQueries
                CASE WHEN NOT r.in_recovery THEN checkpointer.pid END,
                (w.status = 'streaming' AND now() - w.last_msg_receipt_time
                    > NULLIF(current_setting('wal_receiver_timeout'), '0')::interval) IS TRUE,
-               CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END
+               CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END,
+               EXISTS (SELECT FROM pg_db_role_setting
+                        WHERE setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)'),
+               current_setting('synchronized_standby_slots', true)
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m

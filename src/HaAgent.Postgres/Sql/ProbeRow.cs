@@ -43,6 +43,14 @@ internal static class ProbeRow
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
             SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
+            HasLocalCommitOverride = row[ProbeColumn.HasLocalCommitOverride] is true,
+            SynchronizedStandbySlots =
+            [
+                .. $"{row[ProbeColumn.SynchronizedStandbySlots]}".Split(
+                    [',', ' ', '"'],
+                    StringSplitOptions.RemoveEmptyEntries
+                ),
+            ],
             SynchronousStandbyNames = (string)row[ProbeColumn.SynchronousStandbyNames]!,
             IsCheckpointerIdle = row[ProbeColumn.IsCheckpointerIdle] is true,
             CheckpointerPid = (int?)row[ProbeColumn.CheckpointerPid],
@@ -193,5 +201,7 @@ internal static class ProbeRow
         public const int CheckpointerPid = 21;
         public const int IsWalReceiverHung = 22;
         public const int ReplayBlocker = 23;
+        public const int HasLocalCommitOverride = 24;
+        public const int SynchronizedStandbySlots = 25;
     }
 }

@@ -70,6 +70,15 @@ internal sealed class DcsEffects(
             result => ClearFailoverIfElectedAsync(view, result)
         );
 
+    public void TakeOver(NodeView view, ClusterState basis) =>
+        SendLeaseRequest(
+            view,
+            DcsRequest.Acquiring,
+            // Not null: the rule has checked that the backend supports it.
+            cancellationToken => dcs.EarlyTakeover!.TakeOverAsync(basis, view.At + MaxAcquireTime, cancellationToken),
+            result => ClearFailoverIfElectedAsync(view, result)
+        );
+
     public void Reclaim(NodeView view, DcsVersion expected)
     {
         var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.ReclaimUntil ?? view.At);

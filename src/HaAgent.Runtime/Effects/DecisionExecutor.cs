@@ -87,6 +87,10 @@ internal sealed class DecisionExecutor(
                 loop.Node.Apply(new LockAttemptStarted(acquire.Origin));
                 dcs.Acquire(view);
                 break;
+            case Decision.TakeOverLock takeover:
+                loop.Node.Apply(new LockAttemptStarted(LockOrigin.EarlyTakeover));
+                dcs.TakeOver(view, takeover.Basis);
+                break;
             case Decision.ReclaimLock reclaim:
                 dcs.Reclaim(view, reclaim.ExpectedVersion);
                 break;

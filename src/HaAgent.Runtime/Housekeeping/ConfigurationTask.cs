@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.State.Repair;
@@ -25,7 +26,7 @@ internal static class ConfigurationTask
             return null;
         }
 
-        return GetChange(view, server) ?? GetRepair(view, server);
+        return EarlyTakeoverPolicy.MustKeepStandbys(view) ? null : GetChange(view, server) ?? GetRepair(view, server);
     }
 
     private static HousekeepingTask.ApplyConfiguration? GetChange(NodeView view, ServerProcess.Running server)

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
@@ -83,6 +84,7 @@ internal static partial class MemberRecordTask
             HasLostStandbyConfig = view.State.Data.Record.HasLostStandbyConfig,
             IsDataUnverified = view.State.Data.Record.IsUnverified,
             HasWriteFault = view.State.WriteHealth.HasFault,
+            EarlyTakeover = EarlyTakeoverPolicy.GetStatus(view),
             ShortTtl = GetShortTtl(view),
             ShortTimingBlocker = view.Settings.ShortTiming is null
                 ? default

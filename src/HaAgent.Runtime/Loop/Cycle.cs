@@ -148,6 +148,7 @@ internal sealed class Cycle(
             Site = dependencies.Identity.Site,
             FloatingIp = dependencies.FloatingIp?.Latest,
             LeaseTerms = dependencies.Dcs.LeaseTerms,
+            SupportsEarlyTakeover = dependencies.Dcs.EarlyTakeover is not null,
             Guard = dependencies.Guard.Latest,
             Pooler = dependencies.Poolers?.Latest,
             CheckFindings = dependencies.StatusCache.CheckFindings,
@@ -233,6 +234,7 @@ internal sealed class Cycle(
         loop.Faults.Run("the choice of synchronous standbys", () => housekeepers.SyncReplication.Start(view));
         loop.Faults.Run("the check of logical slots", () => housekeepers.LogicalSlots.Start(view));
         loop.Faults.Run("the check of the promotion", () => housekeepers.Promotion.Update(view));
+        loop.Faults.Run("the check of the other hosts", () => housekeepers.Hosts.Update(view));
     }
 
     private NodeView Observe()
@@ -334,6 +336,7 @@ internal sealed class Cycle(
         decision
             is Decision.KillServer
                 or Decision.Fence
+                or Decision.TakeOverLock
                 or Decision.ReleaseLock
                 {
                     Reason.Id: ReasonId.FailoverAfterCrash

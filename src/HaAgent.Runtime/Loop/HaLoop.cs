@@ -8,6 +8,7 @@ using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
+using HaAgent.Runtime.EarlyTakeover;
 using HaAgent.Runtime.Effects;
 using HaAgent.Runtime.Fencing;
 using HaAgent.Runtime.Housekeeping;
@@ -233,7 +234,14 @@ public sealed class HaLoop : IDisposable
             new SyncReplicationManager(_dependencies.Dcs, _dependencies.Postgres, loop),
             new LogicalSlotManager(_dependencies.Postgres, new RecreatedSlotReporter(_dependencies.Dcs, _logger), loop),
             new NodeRecordSaver(_dependencies.NodeRecordFile, loop),
-            new PromotionMonitor(_dependencies.Postgres, loop)
+            new PromotionMonitor(_dependencies.Postgres, loop),
+            new HostMonitor(
+                _dependencies.Dcs,
+                _dependencies.Peers,
+                _dependencies.Postgres,
+                _dependencies.AlarmClock,
+                loop
+            )
         );
     }
 

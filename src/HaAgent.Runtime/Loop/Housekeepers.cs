@@ -1,3 +1,4 @@
+using HaAgent.Runtime.EarlyTakeover;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Runtime.Slots;
 using HaAgent.Runtime.Sync;
@@ -14,5 +15,6 @@ internal sealed record Housekeepers(
     SyncReplicationManager SyncReplication,
     LogicalSlotManager LogicalSlots,
     NodeRecordSaver NodeRecord,
-    PromotionMonitor Promotion
+    PromotionMonitor Promotion,
+    HostMonitor Hosts
 );

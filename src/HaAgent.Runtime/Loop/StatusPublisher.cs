@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Sync;
@@ -64,6 +65,7 @@ internal sealed class StatusPublisher(
             ValidUntil = view.At + GetValidity(view.Settings),
             LeaderUntil = GetLeaderUntil(view),
             ServingUntil = GetServingUntil(view),
+            IsIsolated = EarlyTakeoverPolicy.IsIsolated(view),
             FloatingIpClaim = FloatingIpPolicy.GetClaim(view, result.Decision),
             FloatingIp = view.FloatingIp,
             WriteFault = view.State.WriteHealth.Fault,
@@ -157,7 +159,7 @@ internal sealed class StatusPublisher(
 
         // A push marks the server up again at once, and a check that passes meanwhile would undo the push to down.
         var grace = view.Settings.HaProxy.PushesLeader ? TimeSpan.Zero : InterruptionGrace;
-        return view.State.Server.WasFenced || view.IsKilled()
+        return view.State.Server.WasFenced || view.IsKilled() || EarlyTakeoverPolicy.IsIsolated(view)
             ? Instant.Zero
             : _interruptedSince + grace ?? Instant.Never;
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Runtime.Ports;
@@ -31,9 +32,13 @@ public interface IPeers
     );
 
     /// <summary>Sends <c>POST /wal</c> to a member, which appends the chunk to the WAL of its standby.</summary>
-    /// <param name="publicKey">The member's <see cref="HaAgent.Model.Cluster.Member.WalKey"/>.</param>
+    /// <param name="publicKey">The member's <see cref="Member.WalKey"/>.</param>
     /// <returns>Null if the member has stored the chunk; otherwise an error message.</returns>
     Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
+
+    /// <summary>Tries to open TCP connections to a member. Its kernel responds even if no process does.</summary>
+    /// <returns>Whether an attempt was accepted or refused within the timeout; null if too few could be made.</returns>
+    Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout);
 
     /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
     void WarmUp(ImmutableArray<PeerAddress> peers);

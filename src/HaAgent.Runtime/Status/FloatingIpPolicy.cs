@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Values;
@@ -16,7 +17,7 @@ internal static class FloatingIpPolicy
     /// <summary>Returns the claim that applies from the moment at which the decision is executed.</summary>
     public static FloatingIpClaim GetClaim(NodeView view, Decision decision)
     {
-        if (IsFenced(view, decision) || IsReleasingLock(view, decision))
+        if (IsFenced(view, decision) || IsReleasingLock(view, decision) || EarlyTakeoverPolicy.IsIsolated(view))
         {
             return Remove;
         }

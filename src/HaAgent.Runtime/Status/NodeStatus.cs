@@ -39,6 +39,9 @@ public sealed record NodeStatus
     /// </summary>
     public Instant ServingUntil { get; init; } = Instant.Never;
 
+    /// <summary>Whether this leader is cut off, so that a standby may have replaced it in an early takeover.</summary>
+    public bool IsIsolated { get; init; }
+
     /// <summary>Whether this host may have the floating IP addresses, and until when.</summary>
     public FloatingIpClaim FloatingIpClaim { get; init; }
 

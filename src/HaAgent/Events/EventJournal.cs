@@ -161,17 +161,17 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             return;
         }
 
-        var leaderChangeSize = _entries.Where(entry => entry.IsLeaderChange).Sum(entry => entry.Size);
+        var keptLongerSize = _entries.Where(entry => entry.IsKeptLonger).Sum(entry => entry.Size);
         _needsRewrite = true;
         _entries.RemoveAll(entry =>
         {
-            if (size <= _maxSize / 4 * 3 || (entry.IsLeaderChange && leaderChangeSize <= _maxSize / 2))
+            if (size <= _maxSize / 4 * 3 || (entry.IsKeptLonger && keptLongerSize <= _maxSize / 2))
             {
                 return false;
             }
 
             size -= entry.Size;
-            leaderChangeSize -= entry.IsLeaderChange ? entry.Size : 0;
+            keptLongerSize -= entry.IsKeptLonger ? entry.Size : 0;
             return true;
         });
         // A journal that is enabled again must not replace the file with its empty memory.
@@ -330,10 +330,16 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
     }
 
     /// <summary>Keeps an event as its line of JSON, which is its most compact form.</summary>
-    private sealed record Entry(long Sequence, string Id, DateTimeOffset Time, bool IsLeaderChange, byte[] Line)
+    private sealed record Entry(long Sequence, string Id, DateTimeOffset Time, bool IsKeptLonger, byte[] Line)
     {
         public Entry(long sequence, ClusterEvent entry, byte[] line)
-            : this(sequence, entry.Id, entry.Time, entry.Kind == EventKinds.LeaderChange, line) { }
+            : this(
+                sequence,
+                entry.Id,
+                entry.Time,
+                entry.Kind is EventKinds.LeaderChange or EventKinds.EarlyTakeover,
+                line
+            ) { }
 
         public int Size => Line.Length + 1;
 

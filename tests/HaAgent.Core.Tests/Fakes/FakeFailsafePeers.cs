@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
@@ -53,6 +54,8 @@ internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
 
     public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
         Task.FromResult<string?>("connection refused");
+
+    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout) => Task.FromResult<bool?>(true);
 
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }

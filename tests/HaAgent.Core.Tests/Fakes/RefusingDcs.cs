@@ -139,6 +139,8 @@ internal sealed class UnreachablePeers : IPeers
     public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
         Task.FromResult<string?>("connection refused");
 
+    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout) => Task.FromResult<bool?>(true);
+
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 

@@ -19,6 +19,8 @@ internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool
 
     public LeaseTerms LeaseTerms => inner.LeaseTerms;
 
+    public IDcsTakeover? EarlyTakeover => inner.EarlyTakeover;
+
     public IReadOnlyList<string> Notices => inner.Notices;
 
     public event Action<DcsChange>? Changed

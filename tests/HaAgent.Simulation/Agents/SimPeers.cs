@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
 using HaAgent.Simulation.Kernel;
@@ -49,6 +50,34 @@ internal sealed class SimPeers(
             }
         });
         return completion.Task;
+    }
+
+    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout)
+    {
+        const int Attempts = 8;
+        var completion = new TaskCompletionSource<bool?>();
+        Connect(attempt: 0);
+        return completion.Task;
+
+        void Connect(int attempt)
+        {
+            if (completion.Task.IsCompleted || attempt == Attempts)
+            {
+                completion.TrySetResult(false);
+                return;
+            }
+
+            caller.After(caller.Host.ToSimulationTime(timeout / Attempts), () => Connect(attempt + 1));
+            Network.Send(caller.Host.Name, member.Name.Value, () =>
+            {
+                if (findHost(member.Name.Value) is { IsFrozen: false, IsPoweredOff: false })
+                {
+                    Network.Send(member.Name.Value, caller.Host.Name, () =>
+                        caller.Deliver(() => completion.TrySetResult(true))
+                    );
+                }
+            });
+        }
     }
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)

@@ -16,6 +16,8 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     /// <summary>For each node, the last time at which it could not yet know that a pause had ended.</summary>
     private readonly Dictionary<SimNode, TimeSpan> _lastUnawareOfResumeAt = [];
 
+    private readonly Dictionary<SimNode, TimeSpan> _deposedAt = [];
+
     /// <summary>True during a pause, when the operator is responsible for which servers accept writes.</summary>
     public bool IsPaused { get; private set; }
 
@@ -32,6 +34,14 @@ internal sealed class InvariantExemptions(SimCluster cluster)
 
     /// <summary>The longest time for which an agent may rely on an earlier state of the DCS.</summary>
     private TimeSpan LongestLease => TimeSpan.FromSeconds(cluster.LongestTtl + 10);
+
+    public void Depose(SimNode node) => _deposedAt[node] = cluster.World.Time.Now;
+
+    /// <summary>Returns true if an early takeover has replaced the node, and its lease may not have ended.</summary>
+    public bool IsDeposed(SimNode node) =>
+        _deposedAt.TryGetValue(node, out var at)
+        && cluster.World.Time.Now <= at + LongestLease
+        && cluster.Leader != node.Name;
 
     public void BeginPause() => IsPaused = true;
 

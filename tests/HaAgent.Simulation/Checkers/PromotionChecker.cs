@@ -45,6 +45,7 @@ internal sealed class PromotionChecker(
         cluster.Leader == node.Name
         || exemptions.IsLockUnreliable
         || cluster.IsBootstrapping
+        || exemptions.IsDeposed(node)
         || exemptions.WasSessionDestroyed(node);
 
     private bool IsGuardDue(SimNode node)

@@ -59,6 +59,11 @@ internal sealed class SingleWriterChecker
                 );
             }
 
+            if (_exemptions.IsDeposed(node))
+            {
+                continue; // EarlyTakeoverChecker checks its commits.
+            }
+
             var hasOtherWriter = writer is not null && !IsExempt(writer);
             if (hasOtherWriter && !_exemptions.AreTwoWritersAllowed && !IsExempt(node))
             {
@@ -73,7 +78,7 @@ internal sealed class SingleWriterChecker
     public void OnLockAcquired(string holder)
     {
         CheckCount++;
-        foreach (var node in _cluster.Nodes)
+        foreach (var node in _cluster.Nodes.Where(node => !_exemptions.IsDeposed(node)))
         {
             var isOtherWriter = node.Name != holder && node.Server.IsWritable;
             if (isOtherWriter && !_exemptions.IsLockUnreliable && !IsExempt(node))

@@ -54,7 +54,8 @@ internal sealed class SynchronousModeChecker
 
     public void OnCommitAcknowledged(CommitAck ack)
     {
-        if (_cluster.Leader != ack.Server.Name && !HasLostLockUnknowingly(ack.Server))
+        var isDeposed = _cluster.Find(ack.Server.Name) is { } node && _exemptions.IsDeposed(node);
+        if (_cluster.Leader != ack.Server.Name && !isDeposed && !HasLostLockUnknowingly(ack.Server))
         {
             return; // Invariant S1 checks for a second writer. If one is allowed, its commits may be lost.
         }

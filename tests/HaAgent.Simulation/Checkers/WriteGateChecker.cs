@@ -110,7 +110,9 @@ internal sealed class WriteGateChecker(
         Array.Find(peers, IsSteadyPrimary) is { } primary ? $"{primary} was primary and reachable" : null;
 
     private bool IsSteadyPrimary(SimNode node) =>
-        node.Server.IsWritable && Now - _samples[node].NotWritableAt >= PeerReachability.StabilityWindow;
+        node.Server.IsWritable
+        && !exemptions.IsDeposed(node)
+        && Now - _samples[node].NotWritableAt >= PeerReachability.StabilityWindow;
 
     private string? CheckIncomingWal(SimNode node)
     {

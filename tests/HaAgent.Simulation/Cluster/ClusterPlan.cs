@@ -97,6 +97,19 @@ internal sealed record ClusterPlan
     /// <summary><c>synchronous_node_count</c>: the number of standbys that must confirm a commit.</summary>
     public int SyncNodeCount { get; init; } = 1;
 
+    /// <summary><c>haagent.early_takeover</c>: <c>off</c>, <c>observe</c> or <c>on</c>.</summary>
+    public string EarlyTakeover { get; init; } = "off";
+
+    /// <summary>Whether the initial settings allow an early takeover.</summary>
+    public bool CanTakeOverEarly =>
+        this
+            is {
+                EarlyTakeover: "on",
+                SyncMode: "on",
+                HasLogicalSlot: false,
+                Backend: SimBackend.Etcd or SimBackend.Kubernetes
+            };
+
     /// <summary>Configures a permanent physical replication slot.</summary>
     public bool HasPhysicalSlot { get; init; }
 
@@ -162,6 +175,7 @@ internal sealed record ClusterPlan
             SyncMode = sync.Pick(["off", "off", "on", "quorum"]),
             IsStrict = sync.NextBool(0.4),
             SyncNodeCount = sync.Pick([1, 1, 2]),
+            EarlyTakeover = SimRandom.Create(seed, "takeover").Pick(["off", "off", "observe", "on", "on", "on"]),
             Failsafe = SimRandom.Create(seed, "failsafe").NextBool(0.3),
             // Use a margin of half the ttl, because an agent may be frozen first and killed much later.
             WatchdogMargin = SimRandom.Create(seed, "watchdog").NextBool(0.2) ? -1 : null,
@@ -213,12 +227,13 @@ internal sealed record ClusterPlan
         var backoff = RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "";
         var failsafe = Failsafe ? "\"failsafe_mode\":true," : "";
         var startTimeout = PrimaryStartTimeout is { } seconds ? $"\"primary_start_timeout\":{seconds}," : "";
+        var profile = HasFastProfile ? "\"failover_profile\":\"fast\"," : "";
         var paused = pause ? "\"pause\":true," : "";
         var scripts = HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : "";
         var json = string.Create(
             CultureInfo.InvariantCulture,
             $$$"""
-            {{{{TimingJson}}}
+            {{{{TimingJson}}}"haagent":{{{{profile}}}"early_takeover":"{{{EarlyTakeover}}}"},
             "maximum_lag_on_failover":{{{MaximumLag}}},{{{SyncJson}}}{{{backoff}}}{{{failsafe}}}
             {{{startTimeout}}}"check_timeline":{{{ToJson(CheckTimeline)}}},
             {{{paused}}}{{{SlotsJson}}}
@@ -243,7 +258,7 @@ internal sealed record ClusterPlan
 
     private string TimingJson =>
         HasFastProfile
-            ? """ "ttl":30,"loop_wait":10,"retry_timeout":10,"haagent":{"failover_profile":"fast"},"""
+            ? """ "ttl":30,"loop_wait":10,"retry_timeout":10,"""
             : $"\"ttl\":{Ttl},\"loop_wait\":{LoopWait},\"retry_timeout\":{RetryTimeout},";
 
     private string SyncJson =>
@@ -277,7 +292,7 @@ internal sealed record ClusterPlan
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
                 + $"{(HasKubernetes ? ", Kubernetes" : "")}{(HasZooKeeper ? ", ZooKeeper" : "")}"
-                + $"{(CrossSite is null ? "" : $", sites ({CrossSite})")}"
+                + $", early takeover {EarlyTakeover}{(CrossSite is null ? "" : $", sites ({CrossSite})")}"
                 + $"{(HasFastProfile ? ", fast profile" : "")}{(HasConsul ? $", Consul ({ConsulConsistency})" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );

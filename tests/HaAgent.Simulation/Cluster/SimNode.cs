@@ -100,7 +100,7 @@ internal sealed class SimNode
     public string MemberKey { get; }
 
     /// <summary>True while the host is powered off.</summary>
-    public bool IsDown { get; private set; }
+    public bool IsDown => Host.IsPoweredOff;
 
     /// <summary>True if systemd does not restart the agent when it exits.</summary>
     public bool IsRestartDisabled { get; private set; }
@@ -166,7 +166,7 @@ internal sealed class SimNode
     /// <summary>Cuts the power. All processes die, and data that was not flushed to disk is lost.</summary>
     public void PowerOff()
     {
-        IsDown = true;
+        Host.IsPoweredOff = true;
         Agent?.Process.Kill();
         Server.LosePower();
         Guard.Reboot();
@@ -175,7 +175,7 @@ internal sealed class SimNode
 
     public void PowerOn()
     {
-        IsDown = false;
+        Host.IsPoweredOff = false;
         StartAgent();
     }
 

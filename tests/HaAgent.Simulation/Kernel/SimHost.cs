@@ -15,6 +15,8 @@ internal sealed class SimHost(SimWorld world, string name, double rate = 1)
     /// <summary>True while the whole host is suspended, as by a hypervisor. Its clock keeps running.</summary>
     public bool IsFrozen { get; private set; }
 
+    public bool IsPoweredOff { get; set; }
+
     /// <summary>The time of the last thaw, or null if the host was never thawed.</summary>
     public TimeSpan? ThawedAt { get; private set; }
 

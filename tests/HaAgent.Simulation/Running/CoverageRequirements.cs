@@ -27,6 +27,7 @@ internal static class CoverageRequirements
         ("logical slot copied", 300),
         ("subscriber continued on another primary", 100),
         ("synchronous elections checked", 100),
+        (EarlyTakeoverChecker.Counter, 10),
         ("failsafe promises received", 100),
         ("write gates checked", 1500),
         ("DCS rollbacks under a healthy cluster", 8),

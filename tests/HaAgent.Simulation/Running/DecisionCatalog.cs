@@ -163,6 +163,9 @@ internal static class DecisionCatalog
         .. Kinds<Decision.DeleteInitializeKey>(BootstrapAbandoned, BootstrapFailed),
         .. Kinds<Decision.Exit>(SystemIdMismatch, BootstrapFailed, ShutdownInPause, RunningAsReplicaWithoutInitialize),
         .. Kinds<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),
+        .. Kinds<Decision.PollPeers>(EarlyTakeoverPolling),
+        .. Kinds<Decision.TakeOverLock>(TakingOverEarly),
+        .. Kinds<Decision.Wait>(EarlyTakeoverObserved),
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(
             GuardUnavailable,

@@ -70,6 +70,9 @@ internal sealed class HistoryBatch
     /// <summary>If set, seeds that draw another DCS are skipped and do not count.</summary>
     public SimBackend? Backend { get; init; }
 
+    /// <summary>If true, seeds whose settings allow no early takeover are skipped and do not count.</summary>
+    public bool RequiresEarlyTakeover { get; init; }
+
     /// <summary>Called before each history, on its thread. The returned action is called after that history.</summary>
     public Func<SimHistoryRun, Action?>? Observer { get; init; }
 
@@ -86,7 +89,10 @@ internal sealed class HistoryBatch
     {
         var stopwatch = Stopwatch.StartNew();
         _next = -1;
-        var seeds = EnumerateSeeds(firstSeed, Backend).Take(checked((int)count)).ToArray();
+        var seeds = EnumerateSeeds(firstSeed, Backend)
+            .Where(seed => !RequiresEarlyTakeover || ClusterPlan.FromSeed(seed).CanTakeOverEarly)
+            .Take(checked((int)count))
+            .ToArray();
         var workers = Enumerable
             .Range(0, threads)
             .Select(_ => new Thread(() => RunWorker(seeds, stopAtFirst, invariants), StackSizeBytes))

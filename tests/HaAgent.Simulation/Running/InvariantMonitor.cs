@@ -28,6 +28,7 @@ internal sealed class InvariantMonitor
     private readonly SimCluster _cluster;
     private readonly SimClient _client;
     private readonly SingleWriterChecker _singleWriter;
+    private readonly EarlyTakeoverChecker _takeovers;
     private readonly LeaseDurationChecker _leases;
     private readonly GuardProtocolChecker _guardProtocol;
     private readonly PromotionChecker _promotions;
@@ -61,6 +62,7 @@ internal sealed class InvariantMonitor
         _client = new(cluster);
         Exemptions = new(cluster);
         _singleWriter = new(cluster, Exemptions);
+        _takeovers = new(cluster, Exemptions);
         _leases = new(cluster, Exemptions);
         _guardProtocol = new(cluster, Exemptions);
         _failsafePromises = new(cluster, Exemptions);
@@ -124,6 +126,7 @@ internal sealed class InvariantMonitor
         _cluster.IterationCompleted += (_, status) => CountShortTtl(status);
         _cluster.IterationCompleted += CheckEndOfWait;
         _cluster.IterationCompleted += _callbacks.OnIterationCompleted;
+        _cluster.IterationCompleted += _takeovers.OnIterationCompleted;
         _cluster.CallbackRun += _callbacks.OnCallback;
         _cluster.PrePromoteSucceeded += _prePromote.OnPrePromoteSucceeded;
         _cluster.World.Log.AgentEventLogged += OnLogEvent;
@@ -171,6 +174,7 @@ internal sealed class InvariantMonitor
         servers.CommitAcknowledged += _handovers.OnCommitAcknowledged;
         servers.CommitAcknowledged += _synchronous.OnCommitAcknowledged;
         servers.CommitAcknowledged += WriteRecovery.OnCommitAcknowledged;
+        servers.CommitAcknowledged += _takeovers.OnCommitAcknowledged;
         servers.BecameWritable += OnBecameWritable;
         servers.PromoteIssued += _timelines.OnPromoteIssued;
         servers.PromoteIssued += OnPromoteIssued;
@@ -316,6 +320,7 @@ internal sealed class InvariantMonitor
             return;
         }
 
+        _takeovers.OnLockAcquired(before, holder);
         _failovers.OnLockAcquired();
         WriteRecovery.OnLockAcquired(holder);
         _gate.OnLockAcquired(holder);

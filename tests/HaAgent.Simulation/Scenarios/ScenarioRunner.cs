@@ -165,6 +165,8 @@ internal sealed partial class ScenarioRunner
             ["synchronous"] => plan with { SyncMode = "on" },
             ["two", "synchronous", "standbys"] => plan with { SyncMode = "on", SyncNodeCount = 2 },
             ["strict", "synchronous"] => plan with { SyncMode = "on", IsStrict = true },
+            ["early", "takeover", var mode] => plan with { EarlyTakeover = mode },
+            ["logical", "slot"] => plan with { HasLogicalSlot = true },
             ["quorum"] => plan with { SyncMode = "quorum" },
             ["watchdogs"] => plan with { WatchdogMargin = 5 },
             ["etcd", "authentication"] => plan with { HasEtcdAuthentication = true },

@@ -225,7 +225,8 @@ internal static class Eligibility
     /// <summary>
     /// Checks that no other member is a primary. A member's poll response takes precedence over its member key.
     /// </summary>
-    public static Reason? CheckOtherPrimaries(NodeView view)
+    /// <param name="deposed">A member to ignore, because it can acknowledge no commit after the promotion.</param>
+    public static Reason? CheckOtherPrimaries(NodeView view, NodeName deposed = default)
     {
         var responses = GetFreshResponses(view).ToDictionary(peer => peer.Name, peer => peer.Answer);
         var fromResponses = responses.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
@@ -234,7 +235,7 @@ internal static class Eligibility
             .Select(member => member.Name);
         var primaries = fromResponses
             .Concat(fromMemberKeys)
-            .Where(name => name != view.Self)
+            .Where(name => name != view.Self && name != deposed)
             .OrderBy(name => name.Value, StringComparer.Ordinal);
         return primaries.FirstOrDefault() is { IsNone: false } other
             ? new Reason(ReasonId.PeerIsPrimary, new Facts { Node = other })

@@ -81,6 +81,10 @@ internal static class FailsafePolicy
 
         return view.State.Leadership.Authority switch
         {
+            // This leader turns clients away until it knows that no standby has taken over, and the promises show that.
+            WriteAuthority.Lease
+                when view is { Settings.EarlyTakeover: EarlyTakeoverMode.On, State.Suspicion.Last.IsReachable: true } =>
+                view.State.Failsafe.NextRequestAt,
             WriteAuthority.Lease { Times: var times } when GetRenewalTime(times, view.LeaseTiming) is var renewAt =>
                 Instant.Max(view.State.Failsafe.NextRequestAt, renewAt + ((times.FenceAt - renewAt) / 2)),
 

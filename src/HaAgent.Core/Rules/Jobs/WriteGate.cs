@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Election;
@@ -72,7 +73,16 @@ internal static class WriteGate
         {
             LockOrigin.ManualFailover => PollMembers(view, since: default)
                 ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view)),
-            LockOrigin.Inherited => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
+
+            // The previous leader may still run, but the promotion ends the replication that its commits wait for.
+            LockOrigin.EarlyTakeover when EarlyTakeoverPolicy.IsRequiredStandby(view) => ReleaseLockIfIneligible(
+                view,
+                Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view, deposed: view.Cluster!.Sync.Leader)
+            ),
+            LockOrigin.Inherited or LockOrigin.EarlyTakeover => ReleaseLockIfIneligible(
+                view,
+                Eligibility.CheckData(view) ?? CheckDcsRollback(view)
+            )
                 ?? PollMembers(view, since: default)
                 ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.Rules.Promotion;
@@ -45,6 +46,7 @@ internal static class ReplicaRules
             "Stop PostgreSQL and copy missing permanent logical slots from the leader.",
             CopyLogicalSlots
         ),
+        EarlyTakeoverRules.TakeOver,
         new("R40", "Follow the leader.", FollowLeader),
         .. ElectionRules.All,
     ];

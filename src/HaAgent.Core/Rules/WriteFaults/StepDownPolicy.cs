@@ -159,6 +159,12 @@ internal static class StepDownPolicy
             return fault == WriteFault.DiskHung && view.IsStoppedAndIdle() ? TimeSpan.Zero : timeout;
         }
 
+        // Patroni stops renewing its lease while its query hangs, so it can replace such a primary after this time.
+        if (fault == WriteFault.NoResponse && view.HasValidAuthority())
+        {
+            timeout = view.Settings.StepDown.GetTimeout(view.Settings.Ttl - view.Settings.LoopWait);
+        }
+
         // Do not wait if the cluster may need this standby in order to get a primary.
         var recurrences = CountRecurrences(view);
         var delaysFailover =

@@ -32,6 +32,9 @@ public enum LockOrigin
     /// <summary>Like <see cref="ManualFailover"/>, but the node may lack synchronous commits.</summary>
     ForcedFailover,
 
+    /// <summary>This synchronous standby took the lock from a leader whose lease had not ended.</summary>
+    EarlyTakeover,
+
     /// <summary>This node has been the primary, or the standby leader, under this lock.</summary>
     Incumbent,
 }

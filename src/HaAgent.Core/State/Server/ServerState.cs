@@ -206,7 +206,7 @@ public sealed record ServerState
         var next = this with
         {
             HasResponded = true,
-            CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off",
+            CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off" or "false" or "no" or "0",
             NeedsSlowRecovery = false,
             WasFenced = IsBeingFenced,
             IsStopExpected = false,

@@ -93,7 +93,8 @@ public sealed record StandbyProgress
     /// <summary>The time of the last probe that was applied.</summary>
     public Instant ProbedAt { get; private init; }
 
-    internal StandbyProgress WithProbe(SqlReading.Answered sql)
+    /// <param name="deposed">The leader that this node has replaced by an early takeover, if any.</param>
+    internal StandbyProgress WithProbe(SqlReading.Answered sql, NodeName deposed = default)
     {
         if (sql.QueriedAt == ProbedAt)
         {
@@ -107,7 +108,7 @@ public sealed record StandbyProgress
             WasPrimary = !sql.InRecovery,
             CommitsWaitForStandbys = CommitsWaitForStandbys && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
-                GetStreamingNames(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
+                GetStreamingNames(confirmed, sql, deposed).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
             ),
         };
         if (sql.SynchronousStandbyNames != StandbyNames)
@@ -167,18 +168,23 @@ public sealed record StandbyProgress
 
     /// <summary>
     /// Returns the standbys that count as streaming. Just after the server becomes primary, all listed standbys count,
-    /// because they need time to connect.
+    /// because they need time to connect. A deposed leader does not count, because it must first be rewound.
     /// </summary>
     private IEnumerable<string> GetStreamingNames(
         ImmutableDictionary<string, Lsn> confirmed,
-        SqlReading.Answered sql
-    ) =>
-        WasPrimary || sql.InRecovery
-            ? confirmed.Keys
-            : confirmed.Keys.Union(
-                SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames)?.Names ?? [],
-                StringComparer.OrdinalIgnoreCase
-            );
+        SqlReading.Answered sql,
+        NodeName deposed
+    )
+    {
+        if (WasPrimary || sql.InRecovery)
+        {
+            return confirmed.Keys;
+        }
+
+        var listed = SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames)?.Names ?? [];
+        var expected = listed.Remove(deposed.Value, StringComparer.OrdinalIgnoreCase);
+        return confirmed.Keys.Union(expected, StringComparer.OrdinalIgnoreCase);
+    }
 
     /// <summary>
     /// Resets the state when synchronous mode is off or the server is down. A step in progress and

@@ -50,6 +50,15 @@ internal sealed class EtcdEndpoints : IDisposable
     /// </summary>
     public int ServerCount => _serverCount;
 
+    /// <summary>Returns the endpoints for <see cref="All"/>.</summary>
+    public ImmutableArray<EtcdEndpoint> GetEndpoints()
+    {
+        lock (_lock)
+        {
+            return [.. _addresses.Select(GetOrAddEndpoint)];
+        }
+    }
+
     /// <summary>
     /// Returns the current endpoint, and a token that is canceled when <see cref="TrySwitchFrom"/> switches to another
     /// endpoint.
@@ -67,8 +76,9 @@ internal sealed class EtcdEndpoints : IDisposable
     /// endpoint is known.
     /// </summary>
     /// <param name="avoidFailedSince">Endpoints that have failed since then are skipped, unless all have.</param>
+    /// <param name="preferred">An endpoint that is known to work, or null.</param>
     /// <returns>Whether this call switched the endpoint.</returns>
-    public bool TrySwitchFrom(EtcdEndpoint endpoint, Instant avoidFailedSince)
+    public bool TrySwitchFrom(EtcdEndpoint endpoint, Instant avoidFailedSince, EtcdEndpoint? preferred = null)
     {
         CancellationTokenSource switchSource;
         lock (_lock)
@@ -80,7 +90,9 @@ internal sealed class EtcdEndpoints : IDisposable
 
             var index = _addresses.IndexOf(endpoint.Address);
             var others = _addresses.Skip(index + 1).Concat(_addresses.Take(index)).Select(GetOrAddEndpoint);
-            _current = others.FirstOrDefault(other => !other.HasFailedSince(avoidFailedSince)) ?? others.First();
+            _current = others.FirstOrDefault(other => other == preferred)
+                ?? others.FirstOrDefault(other => !other.HasFailedSince(avoidFailedSince))
+                ?? others.First();
             switchSource = _switchSource;
             _switchSource = new CancellationTokenSource();
         }

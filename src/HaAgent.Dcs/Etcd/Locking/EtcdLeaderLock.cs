@@ -62,6 +62,9 @@ internal sealed class EtcdLeaderLock(
             (_keys.GetPath(record), _cache.Find(DcsKeys.GetName(record))?.ModRevision ?? 0);
     }
 
+    public Task<LeaseResult> TakeOverAsync(ClusterState basis, DcsCall call) =>
+        StartTenureAsync(id => EtcdRequests.TakeOver(_keys, basis, _self, id), call);
+
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) =>
         StartTenureAsync(id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, lease: id), call);
 

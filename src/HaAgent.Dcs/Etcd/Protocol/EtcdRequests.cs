@@ -62,6 +62,25 @@ internal static class EtcdRequests
             [ReadOp(path)]
         );
 
+    /// <inheritdoc cref="IDcsTakeover.TakeOverAsync" path="/summary"/>
+    public static TxnRequest TakeOver(DcsKeys keys, ClusterState basis, NodeName self, long lease)
+    {
+        var holderPath = keys.GetMemberPath(basis.LeaderName);
+        return Transaction(
+            [
+                IsUnchanged(keys.LeaderPath, basis.Leader?.Version),
+                IsUnchanged(holderPath, basis.LeaderMember?.KeyVersion),
+                IsUnchanged(keys.GetPath(DcsRecord.Sync), basis.Sync.Version),
+                IsUnchanged(keys.GetPath(DcsRecord.Config), basis.ConfigVersion),
+                IsUnchanged(keys.GetPath(DcsRecord.Challenge), basis.ChallengeVersion),
+            ],
+            [DeleteOp(holderPath), PutOp(keys.LeaderPath, self.Value, lease), ReadOp(keys.LeaderPath)],
+            [ReadOp(keys.LeaderPath)]
+        );
+
+        static Compare IsUnchanged(string path, DcsVersion? version) => HasModRevision(path, version?.ToNumber() ?? 0);
+    }
+
     /// <summary>
     /// Creates an empty <c>initialize</c> key if none exists. The same transaction rewrites this node's member key with
     /// its current value.

@@ -29,6 +29,14 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
     public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, DcsCall call) =>
         WriteUnlessAsync(basis => CheckAcquisition(basis, syncVersion), call);
 
+    /// <remarks>After a change, the holder may be this process, if an earlier attempt has succeeded.</remarks>
+    public Task<LeaseResult> TakeOverAsync(ClusterState decided, DcsCall call) =>
+        WriteUnlessAsync(
+            basis => IsUnchanged(basis, decided) ? null : CheckHolder(basis),
+            call,
+            deposed: decided.LeaderName.Value
+        );
+
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
@@ -55,6 +63,19 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
             },
             call
         );
+    }
+
+    private static bool IsUnchanged(ObjectSnapshot basis, ClusterState decided)
+    {
+        (DcsRecord Record, DcsVersion? Version)[] expected =
+        [
+            (DcsRecord.Leader, decided.Leader?.Version),
+            (DcsRecord.Sync, decided.Sync.Version),
+            (DcsRecord.Config, decided.ConfigVersion),
+            (DcsRecord.Challenge, decided.ChallengeVersion),
+        ];
+        return expected.All(key => basis.GetVersion(key.Record) == key.Version)
+            && basis.FindMember(decided.LeaderName.Value)?.Json == decided.LeaderMember?.Raw;
     }
 
     private LeaseResult? CheckAcquisition(ObjectSnapshot basis, DcsVersion? syncVersion)
@@ -127,15 +148,20 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         return problem is null ? null : LeaseResult.NotHeld(problem);
     }
 
-    private Task<LeaseResult> WriteUnlessAsync(Func<ObjectSnapshot, LeaseResult?> findRefusal, DcsCall call) =>
+    /// <param name="deposed">The member whose record the write also marks as expired, or null.</param>
+    private Task<LeaseResult> WriteUnlessAsync(
+        Func<ObjectSnapshot, LeaseResult?> findRefusal,
+        DcsCall call,
+        string? deposed = null
+    ) =>
         store.TransactAsync(
-            async basis => findRefusal(basis) ?? CheckMembership(basis) ?? await WriteAsync(basis, call),
+            async basis => findRefusal(basis) ?? CheckMembership(basis) ?? await WriteAsync(basis, deposed, call),
             result => result.Outcome == LeaseOutcome.Held,
             error => LeaseResult.Unknown(error.Message),
             call
         );
 
-    private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, DcsCall call)
+    private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, string? deposed, DcsCall call)
     {
         var stamp = store.CreateStamp();
         var beginsTenure = !basis.Lock.IsHeldWith(stamp.Lease);
@@ -152,7 +178,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         await store.WriteAsync(
             basis,
             StateObject.Leader,
-            CreateRecord(basis, stamp),
+            CreateRecord(basis, stamp, deposed),
             call,
             CreateSubsets(basis.OwnPod)
         );
@@ -178,13 +204,16 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         }
     }
 
-    private Dictionary<string, string?> CreateRecord(ObjectSnapshot basis, LeaseStamp stamp)
+    private Dictionary<string, string?> CreateRecord(ObjectSnapshot basis, LeaseStamp stamp, string? deposed)
     {
         // Patroni recognizes a renewal only by a change of the time.
         var (old, time) = (basis.Lock, store.Connection.Clock.GetUtcNow());
         var now = IsoTime.Format(IsoTime.Format(time) == old[ObservedLock.RenewTime] ? time.AddMicroseconds(1) : time);
         var isSameLeader = old.Name == Self;
-        var expired = basis.Members.Where(member => member.IsExpired).Select(member => member.Digest).ToList();
+        var expired = basis
+            .Members.Where(member => member.IsExpired || member.Pod.Name == deposed)
+            .Select(member => member.Digest)
+            .ToList();
         return new()
         {
             [ObservedLock.Leader] = Self,

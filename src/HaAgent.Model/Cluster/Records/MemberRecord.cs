@@ -162,6 +162,7 @@ public static class MemberRecord
             HasLostStandbyConfig = record.IsTrue("haagent", "standby_config_lost"),
             IsDataUnverified = record.IsTrue("haagent", "data_unverified"),
             HasWriteFault = record.IsTrue("haagent", "write_fault"),
+            EarlyTakeover = record.GetText("haagent", "early_takeover"),
             ShortTtl = record.GetInteger("haagent", "ttl") is { } seconds and > 0 and < int.MaxValue
                 ? TimeSpan.FromSeconds(seconds)
                 : null,
@@ -211,6 +212,7 @@ public static class MemberRecord
             ["standby_config_lost"] = JsonText.Flag(fields.HasLostStandbyConfig),
             ["write_fault"] = JsonText.Flag(fields.HasWriteFault),
             ["data_unverified"] = JsonText.Flag(fields.IsDataUnverified),
+            ["early_takeover"] = fields.EarlyTakeover,
             ["checkpointer_pid"] = fields.CheckpointerPid,
         }.WithoutNulls();
     }

@@ -94,4 +94,7 @@ public sealed record MemberRecordFields
 
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.HasWriteFault"/>
     public bool HasWriteFault { get; init; }
+
+    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.EarlyTakeover"/>
+    public string? EarlyTakeover { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -144,6 +145,12 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
     /// </summary>
     private HttpReply? Validate(JsonObject? stored, JsonObject document)
     {
+        var dcs = (agent.Dcs as IAgentDcs)?.Name ?? "";
+        if (FailoverSchema.FindTakeoverRefusal(stored ?? [], document, dcs) is { } refusal)
+        {
+            return HttpReply.Text(400, refusal);
+        }
+
         var changes = DynamicDocument.CreatePatch(stored ?? [], document);
         var invalid = CheckedConfig.Validate(document, catalog: agent.Catalog()).Invalid;
         return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(changes))]);

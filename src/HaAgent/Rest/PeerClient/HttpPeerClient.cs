@@ -46,6 +46,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     /// <summary>Sets the credentials and certificates for later requests.</summary>
     public void ApplyOptions(CtlOptions settings) => _client.ApplyOptions(settings);
 
+    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout) =>
+        HostProbe.IsAliveAsync(member, timeout, _clock);
+
     /// <summary>Requests a member's status document, as an election would. Network errors are not thrown.</summary>
     public Task<MemberReply> GetStatusAsync(Member member, TimeSpan timeout) =>
         _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);

@@ -37,7 +37,7 @@ internal static class HealthRules
         }
 
         var path = target.Path == "/" ? "/primary" : target.Path;
-        var isLeader = node.Status.IsLeader(now);
+        var isLeader = node.Status.IsLeader(now) && !node.Status.IsIsolated;
         if (
             path.Contains("standby_leader", StringComparison.Ordinal)
             || path.Contains("standby-leader", StringComparison.Ordinal)
@@ -90,7 +90,7 @@ internal static class HealthRules
 
         if (node.Status.IsLeader(now))
         {
-            return true;
+            return !node.Status.IsIsolated;
         }
 
         if (
@@ -114,7 +114,7 @@ internal static class HealthRules
 
     /// <summary>An agent without the DCS would miss a leader change, unless none can happen.</summary>
     private static bool PoolerFollowsLeader(NodeStatus status, Instant now) =>
-        status.Pooler is { IsUp: true, FollowsLeader: true }
+        status is { IsIsolated: false, Pooler: { IsUp: true, FollowsLeader: true } }
         && (status.GetRecentCluster(now) is not null || status.IsFailsafeActive || status.IsPaused);
 
     private static bool CanServeWrites(ReportedNodeState node, Instant now) =>

@@ -137,5 +137,6 @@ internal static class RouteRules
                 Postgres.IsRunning: true,
                 State: PostgresState.Running or PostgresState.Starting,
                 WriteFault: WriteFault.None,
+                IsIsolated: false,
             };
 }

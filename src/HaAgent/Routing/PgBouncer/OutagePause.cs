@@ -32,9 +32,12 @@ internal sealed class OutagePause(
 
     private string FilePath => $"{options.DatabasesFile}.paused";
 
+    private bool IsLeaderIsolated => context.Statuses.Latest is { IsIsolated: true };
+
     /// <summary>A former primary may return as a standby, so the DCS must agree if a failover is possible.</summary>
     private bool IsServerUsable =>
         _watch is { IsDown: false }
+        && !IsLeaderIsolated
         && (
             context.FindTarget()?.Server == _watch.Server
             || context.Cluster?.Members.All(member => member.Pause) != false
@@ -54,7 +57,7 @@ internal sealed class OutagePause(
         }
 
         var wasHandled = _isOutageHandled;
-        _isOutageHandled = _watch.IsDown;
+        _isOutageHandled = _watch.IsDown || IsLeaderIsolated;
         if (wasHandled || !_isOutageHandled)
         {
             return;

@@ -33,6 +33,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
     /// <summary>Returns whether the local server runs as the leader's primary, or as a standby leader.</summary>
     public static bool IsServing(NodeStatus status) =>
         status.IsLeader(status.PublishedAt)
+        && !status.IsIsolated
         && IsServing(status.State, status.Role)
         && status.Postgres.InRecovery == (status.Role == PostgresRole.StandbyLeader);
 

@@ -21,6 +21,15 @@ internal static class DcsValidator
             ReportMissing(validation, new(root), DcsSections.Supported);
         }
 
+        if (
+            DcsSections.Find(root) is var (dcs, _)
+            && SettingValues.At(root, "bootstrap.dcs").Content is JsonObject initial
+            && FailoverSchema.FindTakeoverRefusal(before: [], initial, dcs) is { } refusal
+        )
+        {
+            validation.Report($"bootstrap.dcs.{refusal}");
+        }
+
         foreach (
             var name in DcsSections.Supported.Where(name =>
                 name is not (DcsSections.Kubernetes or DcsSections.ZooKeeper) && root[name] is JsonObject

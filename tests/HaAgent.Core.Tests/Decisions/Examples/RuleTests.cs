@@ -24,6 +24,7 @@ public class RuleTests
         .. LogicalSlotExamples.All,
         .. StandbyClusterExamples.All,
         .. WriteGateExamples.All,
+        .. EarlyTakeoverExamples.All,
         .. TakeoverExamples.All,
         .. WriteFaultExamples.All,
     ];

@@ -98,8 +98,18 @@ internal static class WriteFaultExamples
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultAwaitsRestart,
-            "The primary has hung for less than ttl",
-            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 29)
+            "The primary has hung for less than ttl minus loop_wait",
+            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 19)
+        ),
+        Expect<Decision.PollPeers>(
+            ReasonId.WriteFaultPollingCandidates,
+            "The primary has not responded for ttl minus loop_wait",
+            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 20)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultAwaitsRestart,
+            "The primary responds, and its WAL has stalled for less than ttl",
+            Given.Primary().WithWriteFault(WriteFault.WalStalled, seconds: 29)
         ),
         Expect<Decision.Fence>(
             ReasonId.RestartingHungServer,

@@ -11,6 +11,7 @@ const PHASE_DESCRIPTIONS = new Map([
   ["promotion", "Until PostgreSQL accepted writes"],
   ["sync", "Until a synchronous standby acknowledged commits"],
   ["routing", "Until clients were routed to the new primary"],
+  ["challenge", "Until no member had reported the old host alive, and the standby had taken the leader lock"],
 ]);
 
 export function lastLeaderChangePanel({ cluster, journal, hasHistory }) {

@@ -18,7 +18,8 @@ const VERDICTS = {
 export function whyPanel({ cluster }) {
   const order = Object.keys(VERDICTS);
   const members = cluster.why.members.toSorted((a, b) => order.indexOf(a.verdict) - order.indexOf(b.verdict));
-  return panel({ id: "why", title: "Who would be promoted, and why not", subtitle: cluster.why.forecast }, html`
+  const subtitle = [cluster.why.forecast, cluster.why.early_takeover].filter(Boolean).join(" ");
+  return panel({ id: "why", title: "Who would be promoted, and why not", subtitle }, html`
     <table class="why-table">
       <thead>
         <tr>

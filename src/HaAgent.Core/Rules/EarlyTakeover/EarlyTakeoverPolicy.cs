@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.EarlyTakeover;
+
+/// <summary>The conditions under which a synchronous standby may replace a leader whose lease has not ended.</summary>
+/// <remarks>
+/// The leader checks its server and publishes its consent in its member key. Each standby checks itself. See
+/// docs/safety/argument.md for the proof, and docs/adr/0084-early-takeover.md for the design.
+/// </remarks>
+internal static class EarlyTakeoverPolicy
+{
+    /// <summary>Returns the value of <see cref="Member.EarlyTakeover"/> for this node.</summary>
+    public static string? GetStatus(NodeView view)
+    {
+        if (view.Settings.EarlyTakeover == EarlyTakeoverMode.Off || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        if (view.HasLeaderKey())
+        {
+            return FindClusterObstacle(view) ?? FindPrimaryObstacle(view, cluster.Sync) ?? Member.EarlyTakeoverReady;
+        }
+
+        return IsRequiredStandby(view) && cluster.Sync.Leader == cluster.LeaderName
+            ? FindClusterObstacle(view) ?? FindStandbyObstacle(view) ?? Member.EarlyTakeoverReady
+            : null;
+    }
+
+    /// <summary>Returns whether this standby would take over if the leader's host were lost now.</summary>
+    public static bool IsCandidate(NodeView view) =>
+        view.HasOtherLeader() && HasConsent(view.Cluster) && GetStatus(view) == Member.EarlyTakeoverReady;
+
+    /// <summary>Returns whether the leader in <c>/sync</c> can acknowledge no commit without this node.</summary>
+    public static bool IsRequiredStandby(NodeView view) =>
+        SyncElection.IsSyncKeyBinding(view)
+        && view.Cluster is { Sync: { Quorum: 0 } sync }
+        && sync.Voters.Contains(view.Self.Value, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
+    public static ImmutableArray<Member> GetProbedMembers(NodeView view)
+    {
+        if (view.State.Dcs.Last is not { LeaderMember: { } leader } cluster || !HasConsent(cluster))
+        {
+            return [];
+        }
+
+        return leader.Name == view.Self
+            ? cluster.Members.RemoveAll(member => member.Name == view.Self || !cluster.Sync.Lists(member.Name))
+            : [leader];
+    }
+
+    /// <summary>Returns whether this leader may have been replaced, and must turn its clients away.</summary>
+    /// <remarks>It is not fenced, because no standby takes over if the whole network is down.</remarks>
+    public static bool IsIsolated(NodeView view) =>
+        view.Settings.EarlyTakeover == EarlyTakeoverMode.On
+        && view.State.Suspicion is { IsIsolated: true } suspicion
+        && suspicion.First.Leader == view.Self
+        && view.Authority is not (WriteAuthority.FailsafePromises or WriteAuthority.Pause);
+
+    /// <summary>
+    /// Returns whether <c>synchronous_mode</c> was turned off, but a standby may still rely on this primary's commits
+    /// waiting for it. The new configuration must then wait until <c>/sync</c> has been cleared.
+    /// </summary>
+    /// <remarks>A server that does not respond may need the new configuration, so it only waits briefly.</remarks>
+    public static bool MustKeepStandbys(NodeView view)
+    {
+        if (view.Settings.Sync.IsOn || view.State.Dcs.Last is not { Sync.IsActive: true } cluster)
+        {
+            return false;
+        }
+
+        var mayHaveConsented =
+            view.Settings.EarlyTakeover == EarlyTakeoverMode.On && view.Sql() is { InRecovery: false };
+        return cluster.LeaderName == view.Self && (HasConsent(cluster) || mayHaveConsented);
+    }
+
+    private static bool HasConsent(ClusterState? cluster) =>
+        cluster?.LeaderMember?.EarlyTakeover == Member.EarlyTakeoverReady;
+
+    private static string? FindClusterObstacle(NodeView view) =>
+        view switch
+        {
+            { SupportsEarlyTakeover: false } => "Consul and ZooKeeper are not supported",
+            { Settings.Standby: not null } => "this is a standby cluster",
+            { Settings.Sync.Mode: SyncMode.Quorum } => "synchronous_mode: quorum is not supported",
+            { Settings.Sync.Mode: SyncMode.Off } => "synchronous_mode is off",
+            { Settings.Pause: true } => "the cluster is paused",
+            { State.Dcs.ShortTiming.BlockingMember: { IsNone: false } name } => $"{name} runs Patroni",
+            _ when Eligibility.IsDcsRollbackSuspected(view) => "the DCS was rolled back",
+            _ when view.GetFailoverRequest() is not null => "a switchover or a manual failover is in progress",
+            _ when view.IsCuttingOver() => "a restore or an upgrade is in progress",
+            _ => null,
+        };
+
+    private static string? FindPrimaryObstacle(NodeView view, SyncState sync)
+    {
+        if (view.Sql() is not { InRecovery: false } sql)
+        {
+            return $"{view.Self} does not respond as a primary";
+        }
+
+        if (view.State.Server.CommitsLocallyByDefault || sql.HasLocalCommitOverride)
+        {
+            return "synchronous_commit is local or off for the server, a role or a database";
+        }
+
+        if (FindUnprotectedSlot(sql, sync) is { } slot)
+        {
+            return $"the logical slot {slot} does not wait for the synchronous standbys";
+        }
+
+        var awaited = view.State.Replication.ParsedNames;
+        var awaitsEveryVoter =
+            awaited.RequiredCount == awaited.Names.Length
+            && !sync.Voters.Except(awaited.Names, StringComparer.OrdinalIgnoreCase).Any();
+        return sync is { Quorum: 0, Voters.IsEmpty: false } && sync.Leader == view.Self && awaitsEveryVoter
+            ? null
+            : "there is no synchronous standby";
+    }
+
+    /// <summary>Returns a logical slot that could send a commit which a synchronous standby lacks, or null.</summary>
+    private static string? FindUnprotectedSlot(SqlReading.Answered sql, SyncState sync)
+    {
+        var doFailoverSlotsWait = sync.Voters.All(voter =>
+            sql.SynchronizedStandbySlots.Contains(new NodeName(voter).ToSlotName())
+        );
+        var harmless = sql.Slots.Where(slot => slot.IsPhysical || (slot.IsFailover && doFailoverSlotsWait));
+
+        // A temporary slot shows only in its WAL sender.
+        var inUse = sql
+            .WalSenders.Where(sender => !sender.IsPhysical && sender.State != WalSenderState.Startup)
+            .Select(sender => sender.Slot);
+        return sql
+            .Slots.Select(slot => slot.Name)
+            .Concat(inUse)
+            .Except(harmless.Select(slot => slot.Name))
+            .Min(StringComparer.Ordinal);
+    }
+
+    private static string? FindStandbyObstacle(NodeView view)
+    {
+        if (FailsafePolicy.CheckRestrictions(view) is not null)
+        {
+            return $"{view.Self} is bound by failsafe mode";
+        }
+
+        if (!view.IsReplica() || view.State.WriteHealth.HasFault)
+        {
+            return $"the server of {view.Self} is not a healthy standby";
+        }
+
+        var objection = Disqualification.Find(view)
+            ?? Eligibility.CheckData(view)
+            ?? Eligibility.CheckAutomaticFailover(view);
+        return objection is null ? null : $"{view.Self} may not become the leader";
+    }
+}

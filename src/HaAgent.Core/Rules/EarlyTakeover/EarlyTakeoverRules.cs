@@ -1,0 +1,76 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules.EarlyTakeover;
+
+/// <summary>Replaces a leader whose host is lost. A wrong suspicion costs a failover, but no commit.</summary>
+internal static class EarlyTakeoverRules
+{
+    /// <summary>After a stall of this agent, its last probes no longer show that the host is down.</summary>
+    private static readonly TimeSpan MaxProbeAge = TimeSpan.FromSeconds(1);
+
+    /// <summary>Short, because clients are waiting and no commit depends on the responses.</summary>
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(200);
+
+    public static readonly Rule TakeOver = Rule.Automatic(
+        "R39",
+        "As a synchronous standby, take the lock from a leader whose host is lost, if early_takeover is on.",
+        TakeOverFromLostHost
+    );
+
+    private static Decision? TakeOverFromLostHost(NodeView view)
+    {
+        if (
+            view is not { State.Suspicion: { HasWalStopped: true } suspicion, Cluster: { } cluster }
+            || !IsChallengeUnanswered(view, suspicion.Last, cluster)
+        )
+        {
+            return null;
+        }
+
+        if (!EarlyTakeoverPolicy.IsCandidate(view) || Eligibility.CheckCandidacy(view) is not null)
+        {
+            return null;
+        }
+
+        var facts = new Facts { Node = cluster.LeaderName };
+        if (view.Settings.EarlyTakeover != EarlyTakeoverMode.On)
+        {
+            return new Wait(new Reason(ReasonId.EarlyTakeoverObserved, facts));
+        }
+
+        return YieldToOtherStandby(view, suspicion)
+            ?? new TakeOverLock(cluster, new Reason(ReasonId.TakingOverEarly, facts));
+    }
+
+    /// <summary>
+    /// Returns whether the challenge has outlasted a whole round in which the host was unreachable. The read after
+    /// that round shows that the DCS works, so that a member could have answered.
+    /// </summary>
+    private static bool IsChallengeUnanswered(NodeView view, HostsProbed round, ClusterState cluster)
+    {
+        var isCurrent = round.Leader == cluster.LeaderName && view.At < round.EndedAt + MaxProbeAge;
+        var hasChallengeRemained = round.Challenge != DcsVersion.Absent && round.Challenge == cluster.ChallengeVersion;
+        return isCurrent && hasChallengeRemained && round is { IsReachable: false, HasReadDcs: true };
+    }
+
+    /// <summary>Each synchronous standby has every commit, but they are still ranked as in an election.</summary>
+    private static Decision? YieldToOtherStandby(NodeView view, HostSuspicion suspicion)
+    {
+        var others = Candidates.GetElectable(view).RemoveAll(peer => peer.Name == view.LeaderName());
+        if (Candidates.AreFresh(view, others, since: suspicion.First.EndedAt))
+        {
+            return others.IsEmpty ? null : ElectionRules.YieldToBetterCandidate(view);
+        }
+
+        return view.State.Peers.PollingSince is null
+            ? new PollPeers(others, PollTimeout, ReasonId.EarlyTakeoverPolling)
+            : new Wait(ReasonId.WaitingForPeers);
+    }
+}

@@ -1,0 +1,157 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Threading;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Runtime.EarlyTakeover;
+
+/// <summary>
+/// Collects the evidence for an early takeover: it probes hosts, and writes and answers the challenge. While the hosts
+/// respond, it neither wakes the HA loop nor sends a request to the DCS.
+/// </summary>
+/// <param name="alarmClock">The clock for the intervals. Its timers do not use the thread pool.</param>
+internal sealed partial class HostMonitor(
+    IDcs dcs,
+    IPeers peers,
+    IServerProbe postgres,
+    TimeProvider alarmClock,
+    LoopServices loop
+)
+{
+    private const string Activity = "the probe of another host";
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan DcsTimeout = TimeSpan.FromMilliseconds(800);
+
+    /// <summary>While only a link is broken, each further challenge is a chance for an answer to come late.</summary>
+    private static readonly TimeSpan ChallengeInterval = TimeSpan.FromSeconds(5);
+
+    private NodeView? _view;
+    private Task _probing = Task.CompletedTask;
+    private Task _answering = Task.CompletedTask;
+    private Instant _nextChallengeAt;
+
+    private Instant Now => Instant.Now(loop.Clock);
+
+    private DcsVersion Challenge => (dcs.Latest as DcsReading.Available)?.Cluster.ChallengeVersion ?? DcsVersion.Absent;
+
+    /// <summary>Called at the end of each cycle of the HA loop.</summary>
+    public void Update(NodeView view)
+    {
+        _view = view;
+        if (view.HasLeaderKey())
+        {
+            StartAnswer(Challenge);
+        }
+
+        if (
+            _probing.IsCompleted
+            && dcs.EarlyTakeover is { } takeover
+            && EarlyTakeoverPolicy.GetProbedMembers(view) is not []
+        )
+        {
+            _probing = ProbeWhileNeededAsync(takeover);
+            loop.Background.Track(_probing);
+        }
+    }
+
+    private async Task ProbeWhileNeededAsync(IDcsTakeover takeover)
+    {
+        while (loop.Node.ExitCode is null && _view is { } view && EarlyTakeoverPolicy.GetProbedMembers(view) is not [])
+        {
+            var nextRoundAt = Now + Interval;
+            await loop.Faults.RunAsync(Activity, () => RunRoundAsync(view, takeover));
+
+            // Each failed round reads the DCS. Back off if a link stays broken for longer than any lease.
+            var isLasting = Now > loop.Node.State.Suspicion?.First.StartedAt + view.Settings.Ttl;
+            await new WakeUp().SleepAsync(alarmClock, isLasting ? Now + SlowInterval : nextRoundAt);
+        }
+
+        loop.Node.Apply(new HostProbingStopped());
+    }
+
+    private async Task RunRoundAsync(NodeView view, IDcsTakeover takeover)
+    {
+        var (startedAt, challenge) = (Now, Challenge);
+        var members = EarlyTakeoverPolicy.GetProbedMembers(view);
+        var areAlive = await Task.WhenAll(members.Select(member => peers.IsHostAliveAsync(member, ProbeTimeout)));
+        if (areAlive.All(isAlive => isAlive == true))
+        {
+            _nextChallengeAt = default;
+            StartAnswer(challenge);
+        }
+
+        var lost = members.Where((_, index) => areAlive[index] == false).FirstOrDefault();
+        if (loop.Node.State.Suspicion is null)
+        {
+            if (lost is null)
+            {
+                return;
+            }
+
+            LogUnreachable(loop.Logger, lost.Name);
+        }
+
+        var reading = postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None);
+        var hasReadDcs = await takeover.RefreshAsync(Now + DcsTimeout, CancellationToken.None);
+        var received = ((await reading).Sql as SqlReading.Answered)?.Received ?? Lsn.Unknown;
+        var leader = view.State.Dcs.Last?.LeaderName ?? NodeName.None;
+        loop.Node.ApplyAndWake(
+            new HostsProbed(leader, challenge, IsReachable: lost is null, hasReadDcs, startedAt, Now)
+            {
+                Received = received,
+            }
+        );
+        if (lost is not null && hasReadDcs)
+        {
+            await ChallengeIfDueAsync(view with { Dcs = dcs.Latest }, lost.Name);
+        }
+    }
+
+    private async Task ChallengeIfDueAsync(NodeView view, NodeName lost)
+    {
+        var isDue = Challenge == DcsVersion.Absent && Now >= _nextChallengeAt;
+        if (!isDue || view.LeaderName() != lost || !EarlyTakeoverPolicy.IsCandidate(view))
+        {
+            return;
+        }
+
+        var outcome = await dcs.CreateAsync(
+            DcsRecord.Challenge,
+            view.Self.Value,
+            Now + DcsTimeout,
+            CancellationToken.None
+        );
+        _nextChallengeAt = outcome == WriteOutcome.Unknown ? Now : Now + ChallengeInterval;
+    }
+
+    private void StartAnswer(DcsVersion challenge)
+    {
+        if (challenge != DcsVersion.Absent && _answering.IsCompleted)
+        {
+            _answering = loop.Faults.RunAsync("the answer to a challenge", () => DeleteChallengeAsync(challenge));
+            loop.Background.Track(_answering);
+        }
+    }
+
+    private async Task DeleteChallengeAsync(DcsVersion challenge)
+    {
+        var outcome = await dcs.DeleteAsync(DcsRecord.Challenge, challenge, Now + DcsTimeout, CancellationToken.None);
+        if (outcome != WriteOutcome.Written)
+        {
+            // Back off, because the end of this task starts a cycle, which would try again.
+            await Task.Delay(Interval, loop.Clock);
+        }
+    }
+
+    [LoggerMessage(EventId = 2770, Level = LogLevel.Warning, Message = "The host of {Member} does not respond")]
+    private static partial void LogUnreachable(ILogger logger, NodeName member);
+}

@@ -1,0 +1,93 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Rule examples for a synchronous standby whose leader's host does not respond.</summary>
+internal static class EarlyTakeoverExamples
+{
+    private static readonly HostsProbed Failed = new(
+        new("a"),
+        Challenge: new(77),
+        IsReachable: false,
+        HasReadDcs: true,
+        Given.Now,
+        Given.Now
+    );
+
+    public static readonly RuleExample[] All =
+    [
+        Expect<Decision.TakeOverLock>(ReasonId.TakingOverEarly, "No member has answered the challenge", After(Failed)),
+        Expect<Decision.Wait>(
+            ReasonId.EarlyTakeoverObserved,
+            "An early takeover is only observed",
+            After(Failed).WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.Observe })
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.PeerIsAhead,
+            "Another synchronous standby has more WAL of the lost host",
+            After(Failed).WithSyncStandbys(0, "b", "c").WithPeer("c", Given.DefaultLsn.Value + 1)
+        ),
+        KeepsFollowing(
+            "the challenge was answered",
+            After(Failed).WithCluster(c => c with { ChallengeVersion = default })
+        ),
+        KeepsFollowing("the challenge is newer than the probes", After(Failed with { Challenge = default })),
+        Expect<Decision.PollPeers>(
+            ReasonId.EarlyTakeoverPolling,
+            "The lost host has two synchronous standbys",
+            After(Failed).WithSyncStandbys(0, "b", "c")
+        ),
+        KeepsFollowing("WAL still arrives", After(Failed with { Received = Given.DefaultLsn })),
+        KeepsFollowing("the DCS is stalled", After(Failed with { HasReadDcs = false })),
+        KeepsFollowing("the probes are old", After(Failed with { EndedAt = Given.Now - TimeSpan.FromSeconds(2) })),
+        KeepsFollowing("the probes concern an earlier leader", After(Failed with { Leader = new("c") })),
+        KeepsFollowing("the leader has not consented", After(Failed, status: "there is a logical slot")),
+        KeepsFollowing("this standby is asynchronous", After(Failed).WithSyncStandbys(0, "c")),
+        KeepsFollowing("commits wait for a quorum", After(Failed).WithSyncStandbys(1, "b", "c")),
+        KeepsFollowing("the cluster is paused", After(Failed).Paused()),
+        KeepsFollowing("a failsafe promise is active", After(Failed).WithFailsafePromise(TimeSpan.FromSeconds(9))),
+        KeepsFollowing("this standby has nofailover", After(Failed).WithTags(tags => tags.WithNoFailover())),
+        KeepsFollowing(
+            "the DCS was rolled back",
+            Change(After(Failed), "c", m => m with { ReportsDcsRollback = true })
+        ),
+        KeepsFollowing(
+            "a member runs Patroni",
+            Change(After(Failed), "c", m => m with { RunsHaAgent = false })
+                .With(view => view with { State = StateAfter.Readings(view) })
+        ),
+        Expect<JobSpec.Promote>(
+            ReasonId.Promoting,
+            "The deposed leader has written its member key again",
+            Given
+                .Replica()
+                .WithSyncStandbys(0, "b")
+                .WithLeader("b")
+                .WithLease(TimeSpan.Zero)
+                .WithOldPrimaryRunning()
+                .WithLockOrigin(LockOrigin.EarlyTakeover)
+                .WithReservedTimeline()
+                .WithState(s => s with { Replication = s.Replication.WithServerStarted() })
+        ),
+    ];
+
+    private static RuleExample KeepsFollowing(string cause, Given given) =>
+        Expect<Decision.Wait>(ReasonId.Following, $"There is no early takeover, because {cause}", given);
+
+    private static Given After(HostsProbed round, string status = Member.EarlyTakeoverReady) =>
+        Change(Given.Replica(), "a", leader => leader with { EarlyTakeover = status })
+            .WithSyncStandbys(0, "b")
+            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+            .WithCluster(c => c with { ChallengeVersion = Failed.Challenge })
+            .WithState(s => s.Apply(Failed).Apply(round));
+
+    private static Given Change(Given given, string name, Func<Member, Member> change) =>
+        given.WithCluster(c => c with { Members = [.. c.Members.Select(m => m.Name.Value == name ? change(m) : m)] });
+}

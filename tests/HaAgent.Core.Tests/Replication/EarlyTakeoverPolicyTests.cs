@@ -1,0 +1,152 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Rules.EarlyTakeover;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Core.Tests.Replication;
+
+public class EarlyTakeoverPolicyTests
+{
+    private static readonly HostsProbed CutOff = new(
+        new("a"),
+        DcsVersion.Absent,
+        IsReachable: false,
+        HasReadDcs: false,
+        Given.Now,
+        Given.Now
+    );
+
+    [Theory]
+    [InlineData("on", false, "b", Member.EarlyTakeoverReady)]
+    [InlineData("remote_write", false, "b", Member.EarlyTakeoverReady)]
+    [InlineData("local", false, "b", "synchronous_commit is local or off")]
+    [InlineData("on", true, "b", "synchronous_commit is local or off")]
+    [InlineData("on", false, "", "there is no synchronous standby")]
+    [InlineData("on", false, "ANY 1 (b,c)", "there is no synchronous standby")]
+    public void LeaderConsents_OnlyIfItsCommitsWaitForTheStandby(
+        string level,
+        bool hasOverride,
+        string names,
+        string expected
+    )
+    {
+        var leader = Leader(sql =>
+            sql with
+            {
+                SynchronousCommit = level,
+                HasLocalCommitOverride = hasOverride,
+                SynchronousStandbyNames = names,
+            }
+        );
+
+        Assert.StartsWith(expected, EarlyTakeoverPolicy.GetStatus(leader), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "b", true)]
+    [InlineData(true, "c", false)]
+    [InlineData(false, "b", false)]
+    public void LeaderConsents_OnlyIfItsLogicalSlotsWaitForTheStandby(bool isFailover, string awaited, bool consents)
+    {
+        var slot = new SlotReading(
+            "cdc",
+            IsPhysical: false,
+            Active: false,
+            default,
+            default,
+            HasXmin: false,
+            "app",
+            "pgoutput",
+            IsLost: false
+        );
+        var leader = Leader(sql =>
+            sql with
+            {
+                Slots = [slot with { IsFailover = isFailover }],
+                SynchronizedStandbySlots = [awaited],
+            }
+        );
+
+        Assert.Equal(consents, EarlyTakeoverPolicy.GetStatus(leader) == Member.EarlyTakeoverReady);
+    }
+
+    [Fact]
+    public void IsolationEnds_OnlyWhenTheDcsResponds()
+    {
+        var leader = Leader(sql => sql);
+        HostsProbed[] rounds = [CutOff, CutOff with { IsReachable = true }, CutOff, CutOff with { HasReadDcs = true }];
+
+        var isIsolated = Array.ConvertAll(rounds, round =>
+            EarlyTakeoverPolicy.IsIsolated(leader.WithState(s => s.Apply(round)))
+        );
+
+        Assert.Equal([false, true, true, false], isIsolated);
+    }
+
+    [Fact]
+    public void LeaderIsNotIsolated_IfNoStandbyCanTakeOver()
+    {
+        var leader = Leader(sql => sql).WithState(s => s.Apply(CutOff).Apply(CutOff));
+
+        Assert.False(EarlyTakeoverPolicy.IsIsolated(leader.Copy().WithFailsafeAuthority(TimeSpan.Zero)));
+        Assert.False(
+            EarlyTakeoverPolicy.IsIsolated(
+                leader.WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.Observe })
+            )
+        );
+    }
+
+    [Theory]
+    [InlineData("on", "on", "etcd", null)]
+    [InlineData("observe", "quorum", "Consul", null)]
+    [InlineData("on", "on", "Consul", "on Consul")]
+    [InlineData("on", "on", "ZooKeeper", "on ZooKeeper")]
+    [InlineData("on", "quorum", "Kubernetes", "with synchronous_mode: quorum")]
+    public void RefusesWhatIsNotSupported(string value, string mode, string dcs, string? subject)
+    {
+        var config = new JsonObject
+        {
+            ["synchronous_mode"] = mode,
+            ["haagent"] = new JsonObject { ["early_takeover"] = value },
+        };
+
+        Assert.Equal(
+            subject is null ? null : $"haagent.early_takeover is not supported {subject}; set it to off",
+            FailoverSchema.FindTakeoverRefusal(before: [], config, dcs)
+        );
+    }
+
+    [Theory]
+    [InlineData(LockOrigin.Election, new[] { "b", "c" })]
+    [InlineData(LockOrigin.EarlyTakeover, new[] { "c" })]
+    public void NewPrimary_DoesNotWaitForDeposedLeaderToConnect(LockOrigin origin, string[] expected)
+    {
+        var view = Given
+            .Primary()
+            .WithSyncStandbys(0, "a", "c")
+            .WithCluster(c => c with { Sync = c.Sync with { Leader = new("b") } })
+            .WithState(s => s.Apply(new LockAttemptStarted(origin)))
+            .Build();
+        var sql = (SqlReading.Answered)view.Postgres.Sql with { SynchronousStandbyNames = "2 (b,c)", WalSenders = [] };
+
+        var state = StateAfter.Readings(view with { Postgres = view.Postgres with { Sql = sql } });
+
+        Assert.Equal(expected, state.Replication.StreamedAt.Keys.Order(StringComparer.Ordinal));
+    }
+
+    private static Given Leader(Func<SqlReading.Answered, SqlReading.Answered> change)
+    {
+        var leader = Given
+            .Primary()
+            .WithSyncStandbys(0, "b")
+            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(member => member with { RunsHaAgent = true })] });
+        var sql = (SqlReading.Answered)leader.Build().Postgres.Sql with { SynchronousStandbyNames = "b" };
+        return leader
+            .With(view => view with { Postgres = view.Postgres with { Sql = change(sql) } })
+            .With(view => view with { State = StateAfter.Readings(view) });
+    }
+}

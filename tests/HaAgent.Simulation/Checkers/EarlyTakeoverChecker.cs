@@ -1,0 +1,55 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Runtime.Status;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks the invariant "takeover", which replaces S1 for a leader that was deposed before its lease ended: it may
+/// still run as a primary, but its successor has every commit that it acknowledges.
+/// </summary>
+internal sealed class EarlyTakeoverChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    public const string Counter = "early takeovers";
+
+    /// <summary>For each node, the leader against which it last sent a request. The request may arrive late.</summary>
+    private readonly Dictionary<string, string> _requests = [];
+
+    public void OnIterationCompleted(SimNode node, NodeStatus status)
+    {
+        if (status.Decision is Decision.TakeOverLock takeover)
+        {
+            _requests[node.Name] = takeover.Basis.LeaderName.Value;
+        }
+    }
+
+    /// <summary>Called when an agent writes its name into a leader key that had another value, or none.</summary>
+    public void OnLockAcquired(string previous, string holder)
+    {
+        if (_requests.Remove(holder, out var target) && target == previous && cluster.Find(previous) is { } deposed)
+        {
+            cluster.World.Count(Counter);
+            exemptions.Depose(deposed);
+        }
+    }
+
+    public void OnCommitAcknowledged(CommitAck ack)
+    {
+        if (
+            cluster.Find(ack.Server.Name) is not { } node
+            || !exemptions.IsDeposed(node)
+            || exemptions.AreTwoWritersAllowed
+        )
+        {
+            return;
+        }
+
+        cluster.World.Count("commit of a deposed leader");
+        var isLost = cluster.LeaderNode is { Server: { IsWritable: true } successor } && !successor.Contains(ack);
+        if (isLost || ack.StandbyConfirmations == 0)
+        {
+            cluster.Violations.Add("takeover", $"the deposed {node} acknowledged a commit that its successor may lack");
+        }
+    }
+}
