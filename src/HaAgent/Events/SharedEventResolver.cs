@@ -104,8 +104,12 @@ internal sealed class SharedEventResolver(
     {
         var lastWal = ReadDiskAsync(() => ServerFileTimes.FindLastWal(dataDirectory, takeover.Received, seenUtc));
         var isOwnTerm = takeover.Previous?.Name == self;
+
+        // After an early takeover, a request to the previous leader would only time out.
         var (notes, failure) =
-            takeover.Previous is { } previous && !isOwnTerm ? await ReadNotesAsync(previous) : default;
+            takeover is { Previous: { } previous, FailedProbes: null } && !isOwnTerm
+                ? await ReadNotesAsync(previous)
+                : default;
         var promotion = await WaitForPromotionAsync(takeover, seenUtc);
         var findings = new TakeoverFindings
         {
