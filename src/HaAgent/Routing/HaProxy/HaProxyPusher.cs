@@ -141,9 +141,20 @@ internal sealed class HaProxyPusher(
             await client.SetHealthAsync(changes, cancellationToken);
         }
 
+        if (_schedule.Deposed is { } deposed)
+        {
+            // A backend of poolers has no on-marked-down, so its sessions would hang until TCP times out.
+            var lost = servers.SelectMany(backend => HaProxyServer.Find([.. backend], deposed));
+            foreach (var server in lost.Where(server => server.IsChecked))
+            {
+                await client.DisconnectAsync(server, cancellationToken);
+                changes.Add((server, false));
+            }
+        }
+
         _schedule.ConfirmPending(Now);
         Report([.. RuntimeApiClient.FindProblems(servers, backends, self)]);
-        foreach (var (server, isUp) in changes.Where(change => change.Server.IsUp != change.IsUp))
+        foreach (var (server, isUp) in changes.Distinct().Where(change => change.Server.IsUp != change.IsUp))
         {
             HaProxyLog.Pushed(log, server.Backend, server.Name, isUp ? "up" : "down", _address);
         }

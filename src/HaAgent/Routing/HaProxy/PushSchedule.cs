@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Routing.EarlyTakeover;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Routing.HaProxy;
@@ -21,6 +22,11 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
 
     private readonly Dictionary<(string Backend, NodeName Member), RouteState> _states = [];
     private readonly Dictionary<(string Backend, NodeName Member), Entry> _pending = [];
+    private readonly DeposedLeaderDetector _takeovers = new();
+    private Instant _deposedAt;
+
+    /// <summary>The member whose sessions are still to be ended after an early takeover; null if none.</summary>
+    public Member? Deposed { get; private set; }
 
     /// <summary>When the last change was recorded.</summary>
     public Instant ChangedAt { get; private set; }
@@ -41,7 +47,7 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
 
         var previous = new Dictionary<(string, NodeName), Entry>(_pending);
         _pending.Clear();
-        var hasChanged = false;
+        var hasChanged = RecordTakeover(status, now);
         foreach (var (backend, member, state) in GetStates(status, now))
         {
             var key = (backend.Name, member.Name);
@@ -63,6 +69,7 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
     /// <summary>Records that HAProxy has accepted the pending pushes.</summary>
     public void ConfirmPending(Instant now)
     {
+        Deposed = null;
         foreach (var (key, entry) in _pending.ToList())
         {
             // The DCS lags behind the other member, so a repetition could overwrite a newer push of that member.
@@ -75,6 +82,20 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
                 _pending[key] = entry with { Until = now + RepeatPeriod };
             }
         }
+    }
+
+    /// <returns>Whether the status shows a new takeover.</returns>
+    private bool RecordTakeover(NodeStatus status, Instant now)
+    {
+        if (_takeovers.Observe(status.Cluster) is { } deposed && !RouteRules.IsDcsOutdated(status))
+        {
+            (Deposed, _deposedAt, ChangedAt) = (deposed, now, now);
+            return true;
+        }
+
+        // The host may be back by the time that an unreachable HAProxy responds.
+        Deposed = now < _deposedAt + RepeatPeriod ? Deposed : null;
+        return false;
     }
 
     private IEnumerable<(HaProxyBackend, Member, RouteState)> GetStates(NodeStatus status, Instant now)

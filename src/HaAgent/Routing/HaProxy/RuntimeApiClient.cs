@@ -73,6 +73,19 @@ internal sealed class RuntimeApiClient(HaProxySocket address, TimeProvider clock
         var commands = changes.Select(change =>
             $"set server {change.Server.Backend}/{change.Server.Name} health {(change.IsUp ? "up" : "down")}"
         );
+        await ExecuteAsync(commands, cancellationToken);
+    }
+
+    /// <summary>Marks a server down, and closes its sessions.</summary>
+    /// <exception cref="IOException">The socket is unreachable, or HAProxy has rejected a command.</exception>
+    public Task DisconnectAsync(HaProxyServer server, CancellationToken cancellationToken)
+    {
+        var name = $"{server.Backend}/{server.Name}";
+        return ExecuteAsync([$"set server {name} health down", $"shutdown sessions server {name}"], cancellationToken);
+    }
+
+    private async Task ExecuteAsync(IEnumerable<string> commands, CancellationToken cancellationToken)
+    {
         if (await SendAsync(commands, cancellationToken) is [var error, ..])
         {
             throw new IOException($"HAProxy responded with \"{PrintableText.Excerpt(error, MaxExcerptLength)}\"");

@@ -1,0 +1,45 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Routing.EarlyTakeover;
+using static HaAgent.Tests.Support.NodeStatusBuilder;
+
+namespace HaAgent.Tests.Routing;
+
+public sealed class DeposedLeaderDetectorTests
+{
+    private static readonly Member Leader = new()
+    {
+        Name = Other,
+        State = PostgresState.Running,
+        Role = PostgresRole.Primary,
+        EarlyTakeover = Member.EarlyTakeoverReady,
+    };
+
+    private readonly DeposedLeaderDetector _detector = new();
+
+    public DeposedLeaderDetectorTests() => _detector.Observe(Cluster(Other) with { Members = [Leader] });
+
+    [Fact]
+    public void ReportsTakeoverOnce_EvenAfterAnOutageOfTheDcs()
+    {
+        Assert.Null(_detector.Observe(cluster: null));
+        Assert.Same(Leader, _detector.Observe(Cluster(Self)));
+        Assert.Null(_detector.Observe(Cluster(Self)));
+    }
+
+    [Fact]
+    public void IgnoresElection()
+    {
+        Assert.Null(_detector.Observe(Cluster(NodeName.None)));
+        Assert.Null(_detector.Observe(Cluster(Self)));
+    }
+
+    [Fact]
+    public void IgnoresSwitchover()
+    {
+        var former = Leader with { EarlyTakeover = "a switchover or a manual failover is in progress" };
+
+        Assert.Null(_detector.Observe(Cluster(Self) with { Members = [former] }));
+    }
+}
