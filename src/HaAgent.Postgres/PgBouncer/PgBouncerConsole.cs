@@ -172,10 +172,12 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
 
     /// <summary>Makes the pools with waiting clients repeat a failed server login now.</summary>
     /// <remarks>Until a login succeeds, PgBouncer disconnects each client that begins a transaction.</remarks>
-    public async Task RetryServerLoginsAsync()
+    /// <param name="period">For how long the same applies to the pools whose clients arrive later.</param>
+    public async Task RetryServerLoginsAsync(TimeSpan period = default)
     {
         var configured = (await GetSettingsAsync(CancellationToken.None))["server_login_retry"];
         await SetAsync("server_login_retry", "0");
+        await Task.Delay(period, clock);
         await SetAsync("server_login_retry", configured);
     }
 

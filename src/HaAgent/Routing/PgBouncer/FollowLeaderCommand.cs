@@ -13,6 +13,7 @@ using HaAgent.Model.Values;
 using HaAgent.Net;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Rest.PeerClient;
 using HaAgent.Runtime.Status;
 using HaAgent.Systemd;
 
@@ -26,6 +27,9 @@ internal static class FollowLeaderCommand
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
     private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FirstLeaderTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HostProbeInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan HostProbeTimeout = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(800);
 
     /// <summary>
     /// The follower has no lease. This timing lets it notice a lost DCS server within a few seconds, which matters if
@@ -72,10 +76,15 @@ internal static class FollowLeaderCommand
             service.Apply(options.PgBouncer);
             systemd.SendReady();
             _ = context.RunInBackground(() => WarnIfNoLeaderAsync(context, options));
+            using var stopping = new CancellationTokenSource();
+            var probing = context.RunInBackground(() => ProbeLeaderHostAsync(context, stopping.Token));
             await foreach (var reload in reloads.Reader.ReadAllAsync())
             {
                 options = await ReloadAsync(() => reload(options), log, dcs, service) ?? options;
             }
+
+            await stopping.CancelAsync();
+            await probing;
         }
 
         return log.Close(LogCloseTimeout) ? 0 : ExitCodes.LogIncomplete;
@@ -112,6 +121,28 @@ internal static class FollowLeaderCommand
         }
 
         return errors.Count > 0 ? ExitCodes.ConfigurationError : 0;
+    }
+
+    /// <summary>
+    /// Reads the DCS while the host of a leader that allows an early takeover does not respond. The watch would miss
+    /// the takeover for seconds if it used a DCS server on that host.
+    /// </summary>
+    private static async Task ProbeLeaderHostAsync(PoolerContext context, CancellationToken cancellationToken)
+    {
+        Member? leader = null;
+        while (context.Dcs.EarlyTakeover is { } takeover)
+        {
+            leader = context.Cluster is { } cluster ? cluster.LeaderMember : leader;
+            if (
+                leader is { EarlyTakeover: Member.EarlyTakeoverReady }
+                && await HostProbe.IsAliveAsync(leader, HostProbeTimeout, Clock) == false
+            )
+            {
+                await takeover.RefreshAsync(context.Now + RefreshTimeout, cancellationToken);
+            }
+
+            await Task.Delay(HostProbeInterval, Clock, cancellationToken);
+        }
     }
 
     private static async Task WarnIfNoLeaderAsync(PoolerContext context, FollowerOptions options)

@@ -4,6 +4,7 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Routing.EarlyTakeover;
 
 namespace HaAgent.Routing.PgBouncer;
 
@@ -22,6 +23,10 @@ internal sealed class PoolerRepointer(
     /// <summary>How long a pool may stay occupied while the kernel is about to close its connections.</summary>
     private static readonly TimeSpan TcpTimeoutGrace = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long <c>server_login_retry</c> is suspended while the clients reconnect after a takeover.</summary>
+    private static readonly TimeSpan ReconnectPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly DeposedLeaderDetector _takeovers = new();
     private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
 
     /// <summary>The databases that a reload has moved. Any other has a fixed server.</summary>
@@ -30,6 +35,8 @@ internal sealed class PoolerRepointer(
     private Instant _repointedAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
+    private bool _followsEarlyTakeover;
+    private bool _mustRetryLogins;
     private PoolerTarget? _applied;
     private string? _loggedProblem;
 
@@ -53,10 +60,18 @@ internal sealed class PoolerRepointer(
     {
         var previous = Target;
         Target = context.FindTarget() ?? Target;
+        _followsEarlyTakeover |= _takeovers.Observe(context.Cluster) is not null;
         var isMonitoredOnly = options.DatabasesFile is null;
         using var step = Target == previous || isMonitoredOnly ? null : context.Progress?.Begin();
         try
         {
+            if (_mustRetryLogins)
+            {
+                // PgBouncer counts a server login that RELOAD or KILL has interrupted as a failure.
+                _mustRetryLogins = false;
+                await _console.RetryServerLoginsAsync(ReconnectPeriod);
+            }
+
             // Write the file first, so that a pooler that is down starts with the right address.
             var (entries, problem) = UpdateFile();
             var databases = await _console.PollDatabasesAsync(cancellationToken);
@@ -164,6 +179,11 @@ internal sealed class PoolerRepointer(
         if (_mayUseFormerLeader)
         {
             _mayUseFormerLeader = !await TryDisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
+            if (_followsEarlyTakeover && !_mayUseFormerLeader)
+            {
+                (_followsEarlyTakeover, _mustRetryLogins) = (false, true);
+                wake();
+            }
         }
 
         return null;
@@ -236,8 +256,10 @@ internal sealed class PoolerRepointer(
         return isComplete;
     }
 
+    /// <summary>An early takeover ends long before any TCP timeout.</summary>
     private async Task<bool> MayTimeOutSoonAsync(CancellationToken cancellationToken) =>
-        context.Now < _repointedAt + TcpTimeoutGrace
+        !_followsEarlyTakeover
+        && context.Now < _repointedAt + TcpTimeoutGrace
         && (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("tcp_user_timeout", "0") != "0";
 
     private static string? FindOutdatedEntry(
