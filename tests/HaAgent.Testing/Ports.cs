@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing;
 
@@ -79,6 +80,36 @@ public static class Ports
         catch (SocketException)
         {
             return false;
+        }
+    }
+
+    /// <summary>Makes an unused loopback port drop all packets until the result is disposed. Needs no root.</summary>
+    /// <remarks>See <c>SO_ATTACH_FILTER</c> in socket(7).</remarks>
+    public static unsafe IDisposable DropPackets(int port)
+    {
+        const int SocketLevel = 1;
+        const int AttachFilter = 26;
+        var returnZero = 6UL; // one BPF instruction
+        ReadOnlySpan<nint> program = [1, (nint)(&returnZero)];
+        var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        listener.SetRawSocketOption(SocketLevel, AttachFilter, MemoryMarshal.AsBytes(program));
+
+        // A process that was just killed may still have the port.
+        SpinWait.SpinUntil(TryBind, TimeSpan.FromSeconds(10));
+        listener.Listen();
+        return listener;
+
+        bool TryBind()
+        {
+            try
+            {
+                listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
+                return true;
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            {
+                return false;
+            }
         }
     }
 

@@ -35,6 +35,9 @@ public sealed record ClusterOptions
     /// <summary>The host of each etcd or ZooKeeper server; null to run them beside the test.</summary>
     public IReadOnlyList<TestHost>? DcsHosts { get; init; }
 
+    /// <summary>The options of etcd. The cluster sets the number of members, their addresses and directory.</summary>
+    public EtcdSetup Etcd { get; init; } = new();
+
     /// <summary>The options of Consul. The cluster sets the number of servers, their address and directory.</summary>
     public ConsulSetup Consul { get; init; } = new();
 

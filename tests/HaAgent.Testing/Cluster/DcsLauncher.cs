@@ -26,7 +26,7 @@ public static class DcsLauncher
         }
 
         return await EtcdServers.StartAsync(
-            new EtcdSetup
+            options.Etcd with
             {
                 Members = options.DcsMembers,
                 Hosts = options.DcsHosts,

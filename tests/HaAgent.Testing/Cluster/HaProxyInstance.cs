@@ -43,19 +43,20 @@ public sealed class HaProxyInstance : IAsyncDisposable
 
     /// <summary>Formats a <c>listen</c> section for the nodes. The servers are not named like the members.</summary>
     /// <param name="checkOptions">The options of <c>default-server</c>.</param>
+    /// <param name="getPort">Returns the port of a node's server. The default is that of PostgreSQL.</param>
     public static string FormatListener(
         string name,
         int port,
         string path,
         string checkOptions,
-        IEnumerable<TestNode> nodes
+        IEnumerable<TestNode> nodes,
+        Func<TestNode, int>? getPort = null
     )
     {
-        var servers = nodes
-            .Select(node => node.Configuration)
-            .Select(node =>
-                $"    server pg-{node.Name} {node.Address}:{node.PostgresPort} check port {node.RestPort}\n"
-            );
+        var servers =
+            from node in nodes
+            let address = $"{node.Configuration.Address}:{getPort?.Invoke(node) ?? node.Configuration.PostgresPort}"
+            select $"    server pg-{node.Name} {address} check port {node.Configuration.RestPort}\n";
         return $"""
             listen {name}
                 bind 127.0.0.1:{port}

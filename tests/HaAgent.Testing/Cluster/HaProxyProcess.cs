@@ -36,7 +36,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
             Ports.Lease(preferred.Stats)
         );
         var file = Path.Combine(directory, "haproxy.cfg");
-        File.WriteAllText(file, BuildConfiguration(nodes, write, read, stats));
+        File.WriteAllText(file, BuildConfiguration(nodes, write, read, stats, preferred.Admin));
         ServiceUser.TakeOwnership(file);
         var process = ChildProcess.Start(
             new ChildProcessSpec(InstalledPrograms.HaProxy, ["-db", "-f", file])
@@ -79,10 +79,17 @@ public sealed class HaProxyProcess : IAsyncDisposable
         _http.Dispose();
     }
 
-    private static string BuildConfiguration(IReadOnlyList<TestNode> nodes, int write, int read, int stats) =>
+    private static string BuildConfiguration(
+        IReadOnlyList<TestNode> nodes,
+        int write,
+        int read,
+        int stats,
+        int? admin
+    ) =>
         $"""
             global
                 maxconn 2000
+                {(admin is null ? "" : $"stats socket ipv4@127.0.0.1:{admin} level admin")}
 
             defaults
                 mode tcp
@@ -126,4 +133,5 @@ public sealed class HaProxyProcess : IAsyncDisposable
 }
 
 /// <summary>The ports of HAProxy to use if they are free. Null means any port.</summary>
-public sealed record HaProxyPorts(int? Write = null, int? Read = null, int? Stats = null);
+/// <param name="Admin">A port for the runtime API, which the caller has leased; null for none.</param>
+public sealed record HaProxyPorts(int? Write = null, int? Read = null, int? Stats = null, int? Admin = null);

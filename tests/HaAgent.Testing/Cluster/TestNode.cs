@@ -212,6 +212,17 @@ public sealed partial class TestNode : IAsyncDisposable
     public async Task<string?> GetDecisionReasonAsync() =>
         (string?)(await Rest.GetStatusAsync())?["haagent"]?["reason"];
 
+    /// <summary>Waits until the journal has an event whose message contains the text, and returns it.</summary>
+    public Task<JsonNode> WaitForEventAsync(string text, TimeSpan timeout, DateTimeOffset since = default) =>
+        Eventually.FindAsync($"{Name} has the event \"{text}\"", timeout, async () =>
+            await Rest.GetAsync("/events") is { StatusCode: 200 } page
+                ? page.Json["events"]!
+                    .AsArray()
+                    .Where(entry => (DateTimeOffset)entry!["time"]! >= since)
+                    .LastOrDefault(entry => $"{entry!["message"]}".Contains(text, StringComparison.Ordinal))
+                : null
+        );
+
     public IReadOnlyList<LinuxProcess> GetPostgresProcesses() => LinuxProcesses.FindByWorkingDirectory(DataDirectory);
 
     /// <summary>

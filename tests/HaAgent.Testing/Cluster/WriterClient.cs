@@ -33,9 +33,10 @@ public sealed class WriterClient : IAsyncDisposable
     /// <summary>Starts writing. <see cref="Table"/> must exist.</summary>
     /// <param name="targets">Connection strings. After a failure the client moves to the next one, round-robin.</param>
     /// <param name="interval">The delay after each commit.</param>
-    public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan interval)
+    /// <param name="idOffset">Is added to each id, so that several clients can share the table.</param>
+    public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan interval, long idOffset = 0)
     {
-        var writer = new WriterClient(interval, waitsForPromotion: false);
+        var writer = new WriterClient(interval, waitsForPromotion: false) { _lastId = idOffset };
         writer._writeLoop = Task.Run(() => writer.WriteAsync(targets));
         return writer;
     }
@@ -50,13 +51,15 @@ public sealed class WriterClient : IAsyncDisposable
     /// If set, a session that has committed is replaced at this age, so that a server that accepts no connections
     /// interrupts the client. A failed attempt is then repeated only after <paramref name="interval"/>.
     /// </param>
+    /// <param name="idOffset">See <see cref="Start"/>.</param>
     public static WriterClient StartOnEach(
         IReadOnlyList<string> targets,
         TimeSpan interval,
-        TimeSpan? sessionLifetime = null
+        TimeSpan? sessionLifetime = null,
+        long idOffset = 0
     )
     {
-        var writer = new WriterClient(interval, waitsForPromotion: true, sessionLifetime);
+        var writer = new WriterClient(interval, waitsForPromotion: true, sessionLifetime) { _lastId = idOffset };
         writer._writeLoop = Task.WhenAll(targets.Select(target => Task.Run(() => writer.WriteAsync([target]))));
         return writer;
     }

@@ -53,6 +53,7 @@ public sealed class EtcdServer : DcsServer
             "warn",
             "--bcrypt-cost",
             "4", // the minimum; with the default, a login on a busy machine can take longer than a request's timeout
+            .. setup.Arguments,
         ];
         if (setup.EnableV2Api)
         {

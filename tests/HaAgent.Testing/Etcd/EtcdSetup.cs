@@ -26,6 +26,9 @@ public sealed record EtcdSetup
     /// <summary>The Raft election timeout. The minimum lease TTL is about 1.5 times as long.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>More options for etcd. They override the generated ones.</summary>
+    public IReadOnlyList<string> Arguments { get; init; } = [];
+
     /// <summary>
     /// The directory for data and logs, or null for a temporary directory that is deleted afterwards.
     /// </summary>

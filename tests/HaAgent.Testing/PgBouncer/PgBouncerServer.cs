@@ -7,7 +7,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Testing.PgBouncer;
 
 /// <summary>
-/// A real PgBouncer with transaction pooling on the loopback address. Its database <see cref="Database"/> is in
+/// A real PgBouncer with transaction pooling. Its database <see cref="Database"/> is in
 /// <see cref="DatabasesFile"/>, and points to no server until an agent or a follower rewrites that file.
 /// </summary>
 public sealed class PgBouncerServer : IAsyncDisposable
@@ -24,13 +24,16 @@ public sealed class PgBouncerServer : IAsyncDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly string _directory;
+    private readonly TestHost? _host;
     private ChildProcess? _process;
 
-    private PgBouncerServer(string directory) => _directory = directory;
+    private PgBouncerServer(string directory, TestHost? host) => (_directory, _host) = (directory, host);
 
     public int Port { get; } = Ports.Lease();
 
-    public string Address => $"127.0.0.1:{Port}";
+    public string ListenAddress => _host?.Address ?? "127.0.0.1";
+
+    public string Address => $"{ListenAddress}:{Port}";
 
     public string SocketPath => Path.Join(_directory, $".s.PGSQL.{Port}");
 
@@ -44,17 +47,19 @@ public sealed class PgBouncerServer : IAsyncDisposable
     /// <param name="directory">The directory for all files, which is created.</param>
     /// <param name="superuserPassword">The password with which clients log in as the superuser.</param>
     /// <param name="settings">Lines that are appended to the section <c>[pgbouncer]</c>.</param>
+    /// <param name="host">The host on which PgBouncer runs, or null for the loopback address.</param>
     public static async Task<PgBouncerServer> StartAsync(
         string directory,
         string superuserPassword,
-        string settings = ""
+        string settings = "",
+        TestHost? host = null
     )
     {
         ServiceUser.CreateDirectory(
             directory,
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         );
-        var server = new PgBouncerServer(directory);
+        var server = new PgBouncerServer(directory, host);
         try
         {
             server.WriteFiles(superuserPassword, settings);
@@ -79,7 +84,8 @@ public sealed class PgBouncerServer : IAsyncDisposable
                 StartAsync(
                     Path.Join(cluster.RootDirectory, $"pool-{node.Name}"),
                     node.Configuration.SuperuserPassword,
-                    settings
+                    settings,
+                    node.Configuration.Host
                 )
             )
         );
@@ -142,6 +148,7 @@ public sealed class PgBouncerServer : IAsyncDisposable
             new ChildProcessSpec(InstalledPrograms.PgBouncer, [ConfigurationFile])
             {
                 LogFile = Path.Join(_directory, "pgbouncer.log"),
+                Host = _host,
             }
         );
         await Eventually.HoldsAsync("PgBouncer responds", Timeout, async () =>
@@ -217,7 +224,7 @@ public sealed class PgBouncerServer : IAsyncDisposable
             %include {DatabasesFile}
 
             [pgbouncer]
-            listen_addr = 127.0.0.1
+            listen_addr = {ListenAddress}
             listen_port = {Port}
             unix_socket_dir = {_directory}
             auth_type = md5

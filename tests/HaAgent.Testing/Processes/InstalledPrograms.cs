@@ -26,6 +26,8 @@ public static class InstalledPrograms
 
     public static string Ip => Find("ip", package: "iproute2");
 
+    public static string Tc => Find("tc", package: "iproute2");
+
     public static string Java => Find("java", package: "default-jre-headless");
 
     public static string Kadmin => Find("kadmin.local", package: "krb5-admin-server");

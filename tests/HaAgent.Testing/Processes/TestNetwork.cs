@@ -14,6 +14,10 @@ public sealed class TestNetwork : IAsyncDisposable
     /// </summary>
     private const string UnusedMacAddress = "02:00:00:00:00:01";
 
+    // The states of a bridge port; see bridge(8). The kernel would enable a port in the state "disabled" again.
+    private const string PortListening = "1";
+    private const string PortForwarding = "3";
+
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
     private static readonly Lazy<Task<string?>> UnavailableReason = new(ProbeAsync);
 
@@ -90,6 +94,26 @@ public sealed class TestNetwork : IAsyncDisposable
         await RunIpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent");
     }
 
+    /// <summary>Drops all frames from and to a host, also those of the test's clients. Its link stays up.</summary>
+    public Task DisablePortAsync(string name) => SetPortStateAsync(name, PortListening);
+
+    public Task EnablePortAsync(string name) => SetPortStateAsync(name, PortForwarding);
+
+    /// <summary>Makes each host lose a random fraction of the frames that are sent to it.</summary>
+    public async Task StartPacketLossAsync(double fraction)
+    {
+        // Not every kernel has netem. This BPF program means "return random() > limit ? TC_ACT_OK : TC_ACT_SHOT".
+        var program = $"4,32 0 0 4294963256,37 1 0 {(uint)(fraction * uint.MaxValue)},6 0 0 2,6 0 0 0";
+        foreach (var host in _hosts.Values)
+        {
+            await RunTcAsync(host, ["qdisc", "add", "dev", "eth0", "clsact"]);
+            await RunTcAsync(host, ["filter", "add", "dev", "eth0", "ingress", "bpf", "da", "bytecode", program]);
+        }
+    }
+
+    public Task StopPacketLossAsync() =>
+        Task.WhenAll(_hosts.Values.Select(host => RunTcAsync(host, ["qdisc", "delete", "dev", "eth0", "clsact"])));
+
     public async ValueTask DisposeAsync()
     {
         foreach (var (index, host) in _hosts.Values.Index())
@@ -148,6 +172,22 @@ public sealed class TestNetwork : IAsyncDisposable
 
     private static async Task RunIpAsync(params string[] arguments) =>
         (await CommandRunner.RunAsync(InstalledPrograms.Ip, arguments, CommandTimeout)).EnsureSuccess();
+
+    private static async Task RunTcAsync(TestHost host, string[] arguments) =>
+        (
+            await CommandRunner.RunAsync(InstalledPrograms.Tc, ["-n", host.Namespace, .. arguments], CommandTimeout)
+        ).EnsureSuccess();
+
+    private Task SetPortStateAsync(string name, string state) =>
+        RunIpAsync(
+            "link",
+            "set",
+            GetVethName(_hosts.Keys.ToList().IndexOf(name)),
+            "type",
+            "bridge_slave",
+            "state",
+            state
+        );
 
     private async Task AddHostAsync(string name)
     {
