@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 
@@ -32,6 +34,27 @@ internal static class DemoCluster
                 Web: 8080
             ),
         };
+
+    /// <summary>Replaces the fast profile with an early takeover, which the agents push to HAProxy.</summary>
+    public static ClusterOptions WithEarlyTakeover(ClusterOptions options)
+    {
+        var ports = options.PreferredPorts.HaProxy! with { Admin = Ports.Lease() };
+        var push = new JsonObject
+        {
+            ["sockets"] = new JsonArray($"127.0.0.1:{ports.Admin}"),
+            ["backends"] = new JsonObject { ["write"] = "/primary", ["read"] = "/replica" },
+        };
+        return options with
+        {
+            DcsOverrides = new()
+            {
+                ["synchronous_mode"] = "on",
+                ["haagent"] = new JsonObject { ["early_takeover"] = "on" },
+            },
+            LocalOverrides = new() { ["haagent"] = new JsonObject { ["haproxy"] = push } },
+            PreferredPorts = options.PreferredPorts with { HaProxy = ports },
+        };
+    }
 
     public static async Task PrintUsageAsync(TestCluster cluster)
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
+using HaAgent.Testing.EarlyTakeover;
 
 namespace HaAgent.Demo;
 
@@ -18,11 +19,19 @@ internal sealed class FailoverDemo(TestCluster cluster)
     private readonly Lock _lock = new();
     private long _killedAt;
 
+    private bool IsEarly => ShowsEarlyTakeover(cluster.Dcs.Kind);
+
+    /// <summary>Consul and ZooKeeper have no early takeover, so their demo uses the fast failover profile.</summary>
+    public static bool ShowsEarlyTakeover(TestDcsKind dcs) => dcs == TestDcsKind.Etcd;
+
+    /// <summary>Waits until a failover would lose no commit.</summary>
+    public Task PrepareAsync() =>
+        IsEarly ? TakeoverRoles.WaitUntilArmedAsync(cluster) : cluster.EnableQuorumCommitAsync();
+
     /// <summary>Runs the failover.</summary>
     /// <returns>True if every node has all acknowledged rows and only the new primary accepts writes.</returns>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
-        await cluster.EnableQuorumCommitAsync();
         var oldPrimary = await cluster.WaitForLeaderAsync(WaitTimeout, cancellationToken: cancellationToken);
         await using var writer = cluster.StartWriterThroughHaProxy(TimeSpan.FromMilliseconds(5));
         for (var i = 0; i < 5; i++)
@@ -31,7 +40,7 @@ internal sealed class FailoverDemo(TestCluster cluster)
         }
 
         Console.WriteLine(
-            $"A client is writing through HAProxy. Killing the agent and PostgreSQL on the primary, node {oldPrimary.Name}, with SIGKILL.\n"
+            $"A client is writing through HAProxy. Killing the agent and PostgreSQL on the primary, node {oldPrimary.Name}, with SIGKILL.\nIts ports then drop all packets, as those of a lost host do.\n"
         );
         var leader = await KillPrimaryAndWaitForFailoverAsync(oldPrimary, writer, cancellationToken);
         oldPrimary.Start();
@@ -41,6 +50,7 @@ internal sealed class FailoverDemo(TestCluster cluster)
         await writer.StopAsync();
 
         PrintEvents(writer);
+        await PrintLeaderChangeAsync(oldPrimary, leader);
         var hasPassed = await VerifyRowsAsync(writer, leader);
         await DemoCluster.PrintMembersAsync(cluster);
         Console.WriteLine(
@@ -59,10 +69,14 @@ internal sealed class FailoverDemo(TestCluster cluster)
     {
         _killedAt = Clock.GetTimestamp();
         await oldPrimary.KillHostAsync();
+        using var restPort = Ports.DropPackets(oldPrimary.Configuration.RestPort);
+        using var postgresPort = Ports.DropPackets(oldPrimary.Configuration.PostgresPort);
         RecordEvent($"node {oldPrimary.Name} is killed");
-        var lockExpired = WaitAndRecordAsync("the leader lock has expired", async () =>
-            await cluster.ReadDcsKeyAsync("leader") is not { } key || key.Value != oldPrimary.Name
-        );
+        var lockExpired = IsEarly
+            ? Task.CompletedTask
+            : WaitAndRecordAsync("the leader lock has expired", async () =>
+                await cluster.ReadDcsKeyAsync("leader") is not { } key || key.Value != oldPrimary.Name
+            );
         var lockAcquired = WaitAndRecordAsync("another node has acquired the leader lock", async () =>
             await cluster.ReadDcsKeyAsync("leader") is { } key && key.Value != oldPrimary.Name
         );
@@ -92,8 +106,12 @@ internal sealed class FailoverDemo(TestCluster cluster)
 
     private void PrintEvents(WriterClient writer)
     {
-        var lifetime =
-            cluster.Dcs.Kind == TestDcsKind.Consul ? "session TTL 5 s, which Consul expires after 10 s" : "ttl 5 s";
+        var settings = cluster.Dcs.Kind switch
+        {
+            _ when IsEarly => "early_takeover on, ttl 30 s",
+            TestDcsKind.Consul => "failover profile \"fast\", session TTL 5 s, which Consul expires after 10 s",
+            _ => "failover profile \"fast\", ttl 5 s",
+        };
         var gap = writer.GetLongestInterruption();
         _events.Add((Clock.GetElapsedTime(_killedAt, gap.Start), "the client's last commit before the interruption"));
         _events.Add(
@@ -112,9 +130,16 @@ internal sealed class FailoverDemo(TestCluster cluster)
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (failover profile \"fast\", {lifetime}).\n"
+                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s ({settings}).\n"
             )
         );
+    }
+
+    private async Task PrintLeaderChangeAsync(TestNode oldPrimary, TestNode leader)
+    {
+        await leader.WaitForEventAsync($"from {oldPrimary.Name} to {leader.Name}", WaitTimeout);
+        var events = await cluster.Ctl.RunAsync(["events", "--kind", "leader_change"]);
+        Console.WriteLine($"$ haagentctl events --kind leader_change\n{events.Out}");
     }
 
     /// <summary>Returns whether every node has all acknowledged rows and only the leader is writable.</summary>

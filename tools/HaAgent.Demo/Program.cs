@@ -32,11 +32,21 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
         options.DcsOverrides.Remove("haagent");
     }
 
+    if (mode == Failover && FailoverDemo.ShowsEarlyTakeover(dcs))
+    {
+        options = DemoCluster.WithEarlyTakeover(options);
+    }
+
     await using var cluster = await TestCluster.PrepareAsync(options);
     await using var switchover = mode == Switchover ? await SwitchoverDemo.PrepareAsync(cluster) : null;
+    var failover = new FailoverDemo(cluster);
     try
     {
         await cluster.StartAgentsAsync(cancellationToken);
+        if (mode == Failover)
+        {
+            await failover.PrepareAsync().WaitAsync(cancellationToken);
+        }
     }
     catch (TimeoutException e)
     {
@@ -49,7 +59,7 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     await DemoCluster.PrintUsageAsync(cluster);
     if (mode is not null)
     {
-        var run = switchover?.RunAsync(cancellationToken) ?? new FailoverDemo(cluster).RunAsync(cancellationToken);
+        var run = switchover?.RunAsync(cancellationToken) ?? failover.RunAsync(cancellationToken);
         return await run ? 0 : 1;
     }
 

@@ -25,6 +25,7 @@ public class DemoTests
         );
         Assert.Single(FindMatches(result, "^  writable: ([abc])$"));
         Assert.Single(FindMatches(result, "^(Failover succeeded)"));
+        Assert.Equal(TestDcs.Selected != TestDcsKind.Consul, FindMatches(result, "(early takeover from)") is [_]);
     }
 
     [Fact]
