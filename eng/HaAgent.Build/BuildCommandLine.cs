@@ -204,19 +204,37 @@ internal static class BuildCommandLine
             CreateFixedVerb("floating-ip", "50 frozen or partitioned primaries. Needs root.", SoakSuites.FloatingIp)
         );
         soak.Add(CreateOverloadVerb(suites));
-        soak.Add(CreateProfileSoakVerb(suites));
+        soak.Add(
+            CreateTimedVerb(
+                "profile",
+                "False failovers with the fast profile, under CPU load and etcd restarts.",
+                SoakSuites.FastProfile,
+                suites
+            )
+        );
+        soak.Add(
+            CreateSeededVerb("takeovers", "Commits lost in early takeovers. Needs root.", SoakSuites.Takeovers, 200)
+        );
+        soak.Add(
+            CreateTimedVerb(
+                "false-takeovers",
+                "Early takeovers under CPU load, packet loss and restarts. Needs root.",
+                SoakSuites.FalseTakeovers,
+                suites
+            )
+        );
         soak.Add(CreateCompareVerb(programs));
         return soak;
 
         Command CreateFixedVerb(string name, string description, TestSuite suite) =>
             CreateVerb(name, description).WithAction(_ => suites.SoakAsync(suite));
 
-        Command CreateSeededVerb(string name, string description, Func<int, int, TestSuite> suite)
+        Command CreateSeededVerb(string name, string description, Func<int, int, TestSuite> suite, int faults = 20)
         {
             var count = new Argument<int>("count")
             {
                 Description = "The number of faults.",
-                DefaultValueFactory = _ => 20,
+                DefaultValueFactory = _ => faults,
             };
             var seed = new Argument<int?>("seed") { Description = "The default is random.", Arity = new(0, 1) };
             var command = CreateVerb(name, description);
@@ -266,12 +284,17 @@ internal static class BuildCommandLine
         );
     }
 
-    private static Command CreateProfileSoakVerb(SuiteVerbs suites)
+    private static Command CreateTimedVerb(
+        string name,
+        string description,
+        Func<int, TestSuite> suite,
+        SuiteVerbs suites
+    )
     {
         var minutes = new Argument<int>("minutes") { Description = "The duration.", DefaultValueFactory = _ => 30 };
-        var command = CreateVerb("profile", "False failovers with the fast profile, under CPU load and etcd restarts.");
+        var command = CreateVerb(name, description);
         command.Add(minutes);
-        return command.WithAction(result => suites.SoakAsync(SoakSuites.FastProfile(result.GetValue(minutes))));
+        return command.WithAction(result => suites.SoakAsync(suite(result.GetValue(minutes))));
     }
 
     private static Command CreateBenchVerb(ProgramVerbs programs)
@@ -317,9 +340,19 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
+        var takeover = CreateVerbWithArguments(
+            "takeover",
+            """
+            Measure the write gap of an early takeover on each client path, and that of Patroni. Needs root.
+              --ours       omit Patroni
+              --rounds N   measure each case N times instead of 10
+              --only TEXT  measure only the cases whose name contains TEXT: follower, leader, strict or rest
+              --bin DIR    measure the programs in DIR instead of artifacts/publish
+            """
+        );
         return CreateBenchVerb(
             programs,
-            [clients, failover, footprint, operations, .. CreateBenchmarksWithoutPatroni()]
+            [clients, failover, footprint, operations, takeover, .. CreateBenchmarksWithoutPatroni()]
         );
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Bench.Clients;
+using HaAgent.Bench.EarlyTakeover;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Operations;
 using HaAgent.Testing.Dcs;
@@ -18,11 +19,13 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public const string Operations = "operations";
     public const string Pooler = "pooler";
     public const string Size = "size";
+    public const string Takeover = "takeover";
 
     public const string Usage = """
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR] [--dcs NAME]
                ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
+               ./build.sh bench takeover [--ours] [--rounds N] [--only TEXT] [--bin DIR]
                ./build.sh bench pooler [--rounds N] [--bin DIR] [--baseline DIR]
                ./build.sh bench size [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
                ./build.sh bench fleet [--clusters N] [--bin DIR]
@@ -52,6 +55,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public IReadOnlyList<ClientPath> Paths { get; private init; } = ClientPath.All;
 
     public IReadOnlyList<FailoverCase> Cases { get; private init; } = FailoverCase.All;
+
+    public IReadOnlyList<TakeoverCase> TakeoverCases { get; private init; } = TakeoverCase.All;
 
     public IReadOnlyList<int> FleetSizes { get; private init; } = [10, 100, 500, 1000];
 
@@ -85,7 +90,9 @@ internal sealed record BenchmarkOptions(string Benchmark)
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
         arguments switch
         {
-            [Clients or Compare or Failover or Footprint, .. var rest] => new BenchmarkOptions(arguments[0]).With(rest),
+            [Clients or Compare or Failover or Footprint or Takeover, .. var rest] => new BenchmarkOptions(
+                arguments[0]
+            ).With(rest),
             [Fleet or Operations or Pooler, .. var rest] => new BenchmarkOptions(arguments[0])
             {
                 SkipPatroni = true,
@@ -108,12 +115,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
                 }
             ).With(rest),
             ["--rounds", var text, .. var rest]
-                when Benchmark is Clients or Failover or Pooler or Size && ParseCount(text) is { } rounds => (
-                this with
-                {
-                    Rounds = rounds,
-                }
-            ).With(rest),
+                when Benchmark is Clients or Failover or Pooler or Size or Takeover && ParseCount(text) is { } rounds =>
+                (this with { Rounds = rounds }).With(rest),
             ["--clusters", var text, .. var rest] when Benchmark == Fleet && ParseCount(text) is { } count => (
                 this with
                 {
@@ -128,6 +131,8 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     Paths = paths,
                 }
             ).With(rest),
+            ["--only", var text, .. var rest] when Benchmark == Takeover && TakeoverCase.Find(text) is [_, ..] cases =>
+                (this with { TakeoverCases = cases }).With(rest),
             ["--only", var name, .. var rest] when Benchmark == Operations && OperationCase.Find(name) is { } found => (
                 this with
                 {
@@ -172,7 +177,7 @@ internal sealed record BenchmarkOptions(string Benchmark)
                     BaselineDirectory = Path.GetFullPath(directory),
                 }
             ).With(rest),
-            ["--dcs", var text, .. var rest] when ParseDcsKinds(text) is { } kinds => (
+            ["--dcs", var text, .. var rest] when Benchmark != Takeover && ParseDcsKinds(text) is { } kinds => (
                 this with
                 {
                     DcsKinds = kinds,

@@ -3,6 +3,7 @@ using HaAgent.Bench;
 using HaAgent.Bench.Agents;
 using HaAgent.Bench.Clients;
 using HaAgent.Bench.Compare;
+using HaAgent.Bench.EarlyTakeover;
 using HaAgent.Bench.Failover;
 using HaAgent.Bench.Fleet;
 using HaAgent.Bench.Footprint;
@@ -61,6 +62,10 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
             BenchmarkOptions.Operations => new OperationsBenchmark(agents[0], cancellationToken).RunAsync(
                 options.OperationCases
             ),
+            BenchmarkOptions.Takeover => new TakeoverBenchmark(
+                options.Rounds ?? TakeoverBenchmark.DefaultRounds,
+                cancellationToken
+            ).RunAsync(agents, options.TakeoverCases),
             BenchmarkOptions.Fleet => FleetBenchmark.RunAsync(options.FleetSizes, cancellationToken),
             BenchmarkOptions.Pooler => new PoolerFailoverBenchmark(
                 options.Rounds ?? FailoverBenchmark.DefaultRounds,

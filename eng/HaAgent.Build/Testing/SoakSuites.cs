@@ -32,13 +32,14 @@ internal static class SoakSuites
             .WithArguments("-explicit", "only")
             .WithVariable("HAAGENT_OVERLOAD", $"{minutes},{timeoutSeconds}");
 
-    public static TestSuite FastProfile(int minutes) =>
-        SelectTests("FastProfileSoakTests.")
+    public static TestSuite FastProfile(int minutes) => SelectTimedTests("FastProfileSoakTests.", minutes);
+
+    public static TestSuite FalseTakeovers(int minutes) => SelectTimedTests("FalseTakeoverSoakTests.", minutes);
+
+    public static TestSuite Takeovers(int count, int seed) =>
+        SelectTests("TakeoverFaultSoakTests.")
             .WithArguments("-explicit", "only")
-            .WithVariable("HAAGENT_SOAK_SECONDS", $"{minutes * 60}") with
-        {
-            Timeout = TimeSpan.FromMinutes(minutes + 15),
-        };
+            .WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 
     public static TestSuite Faults(int count, int seed) =>
         SelectTests("SynchronousLeaderFaultTests.").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
@@ -47,6 +48,14 @@ internal static class SoakSuites
         SelectTests("LeaderRejoinSoakTests.")
             .WithArguments("-explicit", "only")
             .WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
+
+    private static TestSuite SelectTimedTests(string name, int minutes) =>
+        SelectTests(name)
+            .WithArguments("-explicit", "only")
+            .WithVariable("HAAGENT_SOAK_SECONDS", $"{minutes * 60}") with
+        {
+            Timeout = TimeSpan.FromMinutes(minutes + 15),
+        };
 
     private static TestSuite SelectTests(string name) =>
         Suites.NativeEndToEnd.WithArguments("-method", $"*{name}*") with
