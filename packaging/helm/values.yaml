@@ -26,6 +26,9 @@ tlsSecret: ""
 dynamicConfig:
   synchronous_mode: true
   failsafe_mode: true
+  haagent:
+    # "on" replaces a lost node in about two seconds, but changes a guarantee: see docs/operate/early-takeover.md.
+    early_takeover: observe
   postgresql:
     use_pg_rewind: true
     parameters:

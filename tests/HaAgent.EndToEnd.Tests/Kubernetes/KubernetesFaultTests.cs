@@ -53,6 +53,28 @@ public sealed class KubernetesFaultTests(KubernetesCluster cluster)
         );
     }
 
+    /// <remarks>It has no witnesses, because a deposed primary still acknowledges their local commits.</remarks>
+    [Theory(Explicit = true)]
+    [InlineData("true", 10)]
+    [InlineData("false", 3)]
+    public async Task TakesOverEarly_WhenTheLeadersNodeIsCutOff(string useEndpoints, int rounds)
+    {
+        await using var release = new HelmRelease(cluster);
+        await release.RunAsync($"deploy --set useEndpoints={useEndpoints},dynamicConfig.haagent.early_takeover=on");
+        await release.RunAsync("eventually is_healthy; start_writer");
+
+        for (var round = 1; round <= rounds; round++)
+        {
+            await release.RunAsync(
+                "move_leader_from_writer; eventually prints 'replaced by an early takeover' ctl why; await_commits"
+            );
+            await release.SurviveAsync($"useEndpoints {useEndpoints}, round {round}", "cut_off_leader; repair_cluster");
+        }
+
+        var events = (await release.RunAsync("ctl events --kind leader_change")).Split('\n');
+        Assert.Equal(rounds, events.Count(line => line.Contains("early takeover from", StringComparison.Ordinal)));
+    }
+
     [Fact(Explicit = true)]
     public async Task Recovers_WhenControlPlaneFails()
     {

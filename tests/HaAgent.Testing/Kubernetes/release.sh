@@ -12,6 +12,7 @@ ip_of() { kubectl get pod "$1" --output 'jsonpath={.status.podIP}'; }
 node_of() { kubectl get pod "$1" --output 'jsonpath={.spec.nodeName}'; }
 volume_of() { echo ~/volumes/"$(kubectl get pvc "data-$1" --output 'jsonpath={.spec.volumeName}')"; }
 has_logged() { [[ $(kubectl logs "$1") == *"$2"* ]]; }
+prints() { [[ $("${@:2}") == *"$1"* ]]; }
 fails() { ! "$@"; }
 
 eventually() {
@@ -125,12 +126,16 @@ cgroup_of() { find "/sys/fs/cgroup/$1/" -name "pod$(kubectl get pod "$2" --outpu
 # Kills a Pod's container, as the OOM killer does.
 kill_pod() { cat "$(cgroup_of pids "$1")"/*/cgroup.procs | grep -Fx "$(pgrep -x tini)" | xargs kill -KILL; }
 
-# Cuts the leader's node off, and waits for the failover. The writer's node stays connected.
-cut_off_leader() {
+move_leader_from_writer() {
   if [[ $(node_of "$(leader)") == n1 ]]; then
     ctl switchover --force --candidate "$(standby)"
     eventually is_healthy
   fi
+}
+
+# Cuts the leader's node off, and waits for the failover. The writer's node stays connected.
+cut_off_leader() {
+  move_leader_from_writer
   ip link set "$(node_of "$(leader)")" down
   await_commits
 }

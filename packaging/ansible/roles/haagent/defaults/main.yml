@@ -27,6 +27,7 @@ haagent_certificate_names: []
 haagent_hardening: "{{ not _haagent_has_scripts }}"
 haagent_site: ""
 haagent_local_config: {}
+haagent_early_takeover: observe
 haagent_dynamic_config: {}
 haagent_package: ""
 haagent_drain_time: 10
