@@ -92,6 +92,8 @@ jobs:
           - e2e --dcs consul
           - e2e --dcs zookeeper
           - soak incidents
+          - soak takeovers
+          - soak false-takeovers
     steps:
       - uses: actions/checkout@v6
         with:
