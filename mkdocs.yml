@@ -74,6 +74,7 @@ nav:
       - Events and webhooks: operate/events.md
       - Web page: operate/web.md
       - Automatic failover: operate/failover.md
+      - Early takeover: operate/early-takeover.md
       - Synchronous replication: operate/synchronous-replication.md
       - Replication slots: operate/replication-slots.md
       - Standby clusters: operate/standby-clusters.md
