@@ -80,6 +80,17 @@ public class FailsafeLeaderTests
     }
 
     [Fact]
+    public void CountsPromisesFromTheRequest_WhenResponsesAreSlow()
+    {
+        var sent = Given.Now - TimeSpan.FromSeconds(2);
+        var waiting = Given.Primary().WithLease(Ttl / 2).Build().State.Apply(new FailsafeRequestSent(sent));
+
+        var promised = waiting.Apply(new FailsafeResponsesReceived(sent, Ttl, Given.Now));
+
+        Assert.Equal(new WriteAuthority.FailsafePromises(LeaseTimes.From(sent, Ttl)), promised.Leadership.Authority);
+    }
+
+    [Fact]
     public void DoesNotReviveExpiredAuthority()
     {
         var sent = Given.Now - TimeSpan.FromSeconds(1);
