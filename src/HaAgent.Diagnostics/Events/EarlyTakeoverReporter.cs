@@ -25,7 +25,11 @@ internal sealed partial class EarlyTakeoverReporter(LocalEventWriter writer, ILo
     private void ReportObservation(NodeView view, Decision decision)
     {
         var current = view.State.Suspicion?.First;
-        if (_observed is { } ended && ended != current)
+
+        // The probes end when the leader's member key expires, which can happen before its lock expires.
+        var isOutcomePending =
+            view.State.Dcs.Last is { LeaderMember: null } last && last.LeaderName == _observed?.Leader;
+        if (_observed is { } ended && ended != current && !isOutcomePending)
         {
             _observed = null;
             var seconds = (view.At - ended.StartedAt).TotalSeconds;
