@@ -123,7 +123,9 @@ internal sealed class InvariantExemptions(SimCluster cluster)
         using var record = JsonDocument.Parse(cluster.Etcd.Find(node.MemberKey)?.Value ?? "{}");
         return node.Server.IsWritable
             && record.RootElement.TryGetProperty("role", out var role)
-            && role.ValueEquals("primary");
+            && role.ValueEquals("primary")
+            && record.RootElement.TryGetProperty("state", out var state)
+            && !state.ValueEquals("stopped");
     }
 
     private void MarkLockUnreliable(TimeSpan duration)

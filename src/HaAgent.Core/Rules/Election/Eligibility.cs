@@ -288,7 +288,7 @@ internal static class Eligibility
     /// </summary>
     /// <remarks>
     /// A release alone is not sufficient evidence, because a leader key that was deleted by hand also looks like a
-    /// release.
+    /// release. The member key of a frozen agent can show a stopped server that has since started.
     /// </remarks>
     private static bool HasSteppedDown(NodeView view)
     {
@@ -301,10 +301,14 @@ internal static class Eligibility
         var isDown =
             view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
+        var isStillSendingWal = IsStreamingFrom(view, loss.Leader) && view.State.LastWalChange?.Since > loss.At;
         return loss.Leader == view.Self
             || response is PeerResponse.Answered { InRecovery: true }
-            || (loss.Cause == LockEndCause.Released && isDown);
+            || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);
     }
+
+    private static bool IsStreamingFrom(NodeView view, NodeName upstream) =>
+        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream && view.Sql() is { IsStreaming: true };
 
     /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>
     /// <remarks>
@@ -386,7 +390,7 @@ internal static class Eligibility
 
         var wasPrimary = view.State.Dcs.LastWithLeader?.LeaderMember is { HasPrimaryRole: true };
         var followsLeader = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
-        var isConnected = followsLeader && view.Sql() is { IsStreaming: true };
+        var isConnected = IsStreamingFrom(view, leader);
         return response.Server switch
         {
             RemoteServerState.Primary => true,
@@ -402,9 +406,11 @@ internal static class Eligibility
     }
 
     /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
+    /// <remarks>A replica that lacks WAL of this node may be cut off from the server, and then misses its exit.</remarks>
     private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
         (isConnected && !view.State.WriteHealth.HasFault)
         || GetDirectlyStreamingPeers(view)
+            .Where(peer => peer.Answer.Position >= view.Position())
             .Any(peer => !peer.Answer.HasWriteFault && view.Cluster?.FindMember(peer.Name) is { RunsHaAgent: true });
 
     private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetDirectlyStreamingPeers(

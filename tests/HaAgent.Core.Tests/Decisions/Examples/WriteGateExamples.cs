@@ -217,21 +217,17 @@ internal static class WriteGateExamples
         Expect<Wait>(
             ReasonId.StillReceivingWal,
             "The leader's agent is dead, and its idle PostgreSQL is still connected",
-            Candidate()
-                .WithUnreachablePeer("a", PeerFailure.Refused)
-                .WithState(s =>
-                    s.With(
-                        new()
-                        {
-                            AppliedConfiguration = new(
-                                Pid: 4711,
-                                AsPrimary: false,
-                                new(new("a"), "postgres://a"),
-                                SettingsVersion: 0
-                            ),
-                        }
-                    )
-                )
+            FollowingOldLeader(Candidate()).WithUnreachablePeer("a", PeerFailure.Refused)
+        ),
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
+            "The leader key was deleted, and WAL arrives from a server whose member key says that it is stopped",
+            AfterReleaseByStoppedLeader(walChangedAt: Given.Now + TimeSpan.FromMilliseconds(1))
+        ),
+        Expect<AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "The leader has stopped and released the lock, and no WAL has arrived since",
+            AfterReleaseByStoppedLeader(walChangedAt: Given.Now)
         ),
         Expect<Wait>(
             ReasonId.StillReceivingWal,
@@ -324,6 +320,30 @@ internal static class WriteGateExamples
 
     private static Given Candidate() =>
         Given.Replica().WithLeaderLost().WithUnreachablePeer("a").WithPeer("c", DefaultLsn);
+
+    private static Given FollowingOldLeader(Given given) =>
+        given.WithState(s =>
+            s.With(
+                new()
+                {
+                    AppliedConfiguration = new(
+                        Pid: 4711,
+                        AsPrimary: false,
+                        new(new("a"), "postgres://a"),
+                        SettingsVersion: 0
+                    ),
+                }
+            )
+        );
+
+    private static Given AfterReleaseByStoppedLeader(Instant walChangedAt)
+    {
+        var stopped = Given.CreateMember("a", PostgresRole.Primary) with { State = PostgresState.Stopped };
+        return FollowingOldLeader(Candidate())
+            .WithLeaderLost(LockEndCause.Released)
+            .WithCluster(c => c with { Members = c.Members.SetItem(0, stopped) })
+            .WithState(s => s.With(new() { LastWalChange = new(Given.DefaultLsn, walChangedAt) }));
+    }
 
     private static Given WithWalEnd(Given given, WalPosition? end) =>
         given.WithDirectory(given.Build().Directory()! with { WalEnd = end });
