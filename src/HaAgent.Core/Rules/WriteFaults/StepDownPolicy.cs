@@ -160,7 +160,8 @@ internal static class StepDownPolicy
         }
 
         // Patroni stops renewing its lease while its query hangs, so it can replace such a primary after this time.
-        if (fault == WriteFault.NoResponse && view.HasValidAuthority())
+        // A server that still serves its open sessions gets the full timeout.
+        if (fault == WriteFault.NoResponse && view.Sql() is null && view.HasValidAuthority())
         {
             timeout = view.Settings.StepDown.GetTimeout(view.Settings.Ttl - view.Settings.LoopWait);
         }

@@ -99,12 +99,17 @@ internal static class WriteFaultExamples
         Expect<Decision.Wait>(
             ReasonId.WriteFaultAwaitsRestart,
             "The primary has hung for less than ttl minus loop_wait",
-            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 19)
+            Given.Primary().NotResponding().WithWriteFault(WriteFault.NoResponse, seconds: 19)
         ),
         Expect<Decision.PollPeers>(
             ReasonId.WriteFaultPollingCandidates,
             "The primary has not responded for ttl minus loop_wait",
-            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 20)
+            Given.Primary().NotResponding().WithWriteFault(WriteFault.NoResponse, seconds: 20)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WriteFaultAwaitsRestart,
+            "The primary serves its open sessions, and has accepted no new one for less than ttl",
+            Given.Primary().WithWriteFault(WriteFault.NoResponse, seconds: 29)
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultAwaitsRestart,
