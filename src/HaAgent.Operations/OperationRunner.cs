@@ -209,7 +209,10 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
             var plan = OperationPlan.For(cluster, operation);
             state = plan.UpdateState(before);
             state = state.ToJson() == before.ToJson() ? state : state.WithNextRevision(member.Clock.GetUtcNow());
-            state = state with { Hold = plan.Hold };
+            if (plan.Hold is { } hold)
+            {
+                state = state with { Hold = hold with { UnknownFields = records.State.Hold?.UnknownFields } };
+            }
         }
 
         if (state.ToJson() == records.State.ToJson())

@@ -27,7 +27,7 @@ public sealed record AbandonedTimeline(uint Timeline, DateTimeOffset Until, ulon
 /// <param name="Generation">A member that has reached this generation ignores the hold.</param>
 /// <param name="Leader">The member that may keep the leader lock.</param>
 /// <param name="StopsServers">False while the replicas must still receive the last WAL of the primary.</param>
-public sealed record ClusterHold(long Generation, string Leader, bool StopsServers);
+public sealed record ClusterHold(long Generation, string Leader, bool StopsServers) : ExtensibleRecord;
 
 /// <summary>The values of the DCS keys that describe the data of one generation. Null is an absent key.</summary>
 public sealed record GenerationKeys(

@@ -8,6 +8,11 @@ public abstract record ExtensibleRecord
 {
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? UnknownFields { get; set; }
+
+    /// <summary>Ignores the unknown fields, so that a stored record equals the one that this version derives.</summary>
+    public virtual bool Equals(ExtensibleRecord? other) => EqualityContract == other?.EqualityContract;
+
+    public override int GetHashCode() => EqualityContract.GetHashCode();
 }
 
 /// <summary>The whole value of a DCS key.</summary>

@@ -4,7 +4,7 @@ using HaAgent.Model.Formats;
 namespace HaAgent.Model.Operations;
 
 /// <summary>Work that one member's agent does. It is safe to repeat after an interruption.</summary>
-public sealed record OperationStep(StepAction Action, string Member);
+public sealed record OperationStep(StepAction Action, string Member) : ExtensibleRecord;
 
 /// <summary>The names of the steps in the DCS. Each has a class in <c>HaAgent.Operations.Steps</c>.</summary>
 [JsonConverter(typeof(SnakeCaseEnumConverter<StepAction>))]

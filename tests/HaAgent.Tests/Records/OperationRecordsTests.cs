@@ -1,5 +1,7 @@
+using System.Text.Json;
 using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
 
 namespace HaAgent.Tests.Records;
 
@@ -13,6 +15,29 @@ public class OperationRecordsTests
         var state = ClusterStateParser.Parse([("haagent/state", State, 7, 7, 0)]).Operations.State;
 
         Assert.Contains("\"later\":{\"x\":1}", (state with { Drained = [] }).ToJson(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void KeepsUnknownFieldsOfHold()
+    {
+        const string Hold = """ "hold":{"generation":2,"leader":"a","stops_servers":true,"later":1} """;
+        var json = State.Replace("\"later\":{\"x\":1}", Hold, StringComparison.Ordinal);
+
+        var state = ClusterStateParser.Parse([("haagent/state", json, 7, 7, 0)]).Operations.State;
+
+        Assert.Contains(Hold.Trim(), state.ToJson(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void StepWithUnknownFields_EqualsThePlannedStep()
+    {
+        const string Step = """{"action":"commit","member":"a","later":1}""";
+
+        var step = JsonSerializer.Deserialize(Step, OperationJson.Default.OperationStep);
+
+        Assert.Equal(new OperationStep(StepAction.Commit, "a"), step);
+        Assert.NotEqual(new OperationStep(StepAction.Commit, "b"), step);
+        Assert.Equal(Step, JsonSerializer.Serialize(step!, OperationJson.Default.OperationStep));
     }
 
     [Fact]
