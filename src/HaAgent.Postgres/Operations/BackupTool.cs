@@ -120,15 +120,22 @@ public sealed partial class BackupTool : IBackups
 
     public async Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
     {
-        // A backup on a later timeline than the server's is from a copy of the cluster.
-        var current = PgControlFile.Read(_context.DataDirectory).Checkpoint.Timeline.Value;
+        var current = PgControlFile.Read(_context.DataDirectory).Checkpoint.Timeline;
+        var history = TimelineHistory.ReadFile(_context.DataDirectory, current)?.Lines ?? [];
         return CanList ? Array.Exists(await ListAsync(cancellationToken), IsOfGeneration) : null;
 
         // Only pgBackRest's list is limited to this database system, and is sure to have the timeline.
         bool IsOfGeneration(BackupInfo backup) =>
             BackupSchema.List.Read(_settings) is null
-                ? backup.Timeline >= generation.Timeline && backup.Timeline <= current
+                ? backup.Timeline >= generation.Timeline && IsInHistory(backup)
                 : backup.FinishedAt >= generation.CreatedAt;
+
+        // Any other backup is from a copy of the cluster, or from a primary that has diverged.
+        bool IsInHistory(BackupInfo backup) =>
+            backup.Timeline == current.Value
+            || history.Any(line =>
+                line.ParentTimeline.Value == backup.Timeline && backup.Lsn <= line.SwitchPoint.Value
+            );
     }
 
     public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
