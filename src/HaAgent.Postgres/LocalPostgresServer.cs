@@ -389,6 +389,10 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.Run(() => new ProgramLocator(_context).SelectForAsync(source, cancellationToken), cancellationToken);
 
+    /// <inheritdoc cref="ProgramLocator.CheckForAsync"/>
+    public Task<string?> CheckProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.Run(() => new ProgramLocator(_context).CheckForAsync(source, cancellationToken), cancellationToken);
+
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() =>
             _archiver.SuspendForAsync(

@@ -424,6 +424,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Postgres = _postgres,
             RequestQueue = _requestQueue,
             AllowWalLoss = _postgres.AllowWalLoss,
+            CheckProgramsAsync = _postgres.CheckProgramsAsync,
             NoteRequest = _events.NoteRequest,
             RecordRequest = _events.RecordRequest,
             Clock = Clock,

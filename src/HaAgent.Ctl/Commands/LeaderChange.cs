@@ -16,6 +16,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>The steps that the <c>switchover</c> and <c>failover</c> commands share.</summary>
+/// <remarks>The texts that it matches are defined by Patroni's REST API, which reports no other result.</remarks>
 internal sealed class LeaderChange(CtlContext context, string action, ClusterState cluster, string? site)
 {
     public static readonly OptionSpec CandidateOption = new(

@@ -140,6 +140,7 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
+    /// <summary>Patroni's REST API defines this text, and has no other way to report the condition.</summary>
     private static bool IsAlreadyInProgress(MemberReply response) =>
         response.Text.EndsWith(" already in progress", StringComparison.Ordinal);
 

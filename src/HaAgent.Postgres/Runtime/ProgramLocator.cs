@@ -47,6 +47,14 @@ internal sealed partial class ProgramLocator(ServerContext context)
     public async Task<string?> SelectForAsync(Upstream source, CancellationToken cancellationToken) =>
         await SelectAsync(await ReadMajorAsync(source, cancellationToken), cancellationToken);
 
+    /// <summary>Returns the result that <see cref="SelectForAsync"/> would have, without changing anything.</summary>
+    public async Task<string?> CheckForAsync(Upstream source, CancellationToken cancellationToken)
+    {
+        var major = await ReadMajorAsync(source, cancellationToken);
+        var isNewer = major > await GetCurrentMajorAsync(cancellationToken);
+        return isNewer && Find(major, out var problem) is null ? problem : null;
+    }
+
     /// <summary>Selects the programs for the data directory, which may come from a backup of a newer version.</summary>
     public Task SelectForDataAsync(CancellationToken cancellationToken) =>
         SelectAsync(PostgresVersion.OfDataDirectory(context.DataDirectory).Major, cancellationToken);
@@ -54,9 +62,7 @@ internal sealed partial class ProgramLocator(ServerContext context)
     private async Task<string?> SelectAsync(int major, CancellationToken cancellationToken)
     {
         context.Configuration.RefreshBinDirectory();
-
-        // The old programs may have been uninstalled.
-        var current = (await context.Binary.GetInfoAsync(cancellationToken))?.Version.Major ?? 0;
+        var current = await GetCurrentMajorAsync(cancellationToken);
         if (major > 0 && major < current)
         {
             // The upgrade to that version was rolled back.
@@ -78,6 +84,10 @@ internal sealed partial class ProgramLocator(ServerContext context)
         context.Configuration.RefreshBinDirectory();
         return null;
     }
+
+    /// <returns>0 if the programs have been uninstalled.</returns>
+    private async Task<int> GetCurrentMajorAsync(CancellationToken cancellationToken) =>
+        (await context.Binary.GetInfoAsync(cancellationToken))?.Version.Major ?? 0;
 
     /// <returns>0 if the server cannot be asked.</returns>
     private async Task<int> ReadMajorAsync(Upstream server, CancellationToken cancellationToken)

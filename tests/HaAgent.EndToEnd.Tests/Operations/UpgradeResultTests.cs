@@ -108,10 +108,7 @@ public class UpgradeResultTests : OperationsTestBase
         absent.Start();
         await TestCluster.WaitForCyclesAsync(absent, 2, LongTimeout);
 
-        await RunAsync($"reinit {Cluster.Scope} b --force");
-        await Eventually.HoldsAsync("b refuses", LongTimeout, () =>
-            CountLogLines(absent, "is kept, because PostgreSQL 18 is not in") > 0
-        );
+        await RunAsync($"reinit {Cluster.Scope} b --force", exitCode: 1, "because PostgreSQL 18 is not in");
         Assert.True(File.Exists(Path.Join(absent.DataDirectory, "global", "pg_control")));
 
         await ReconfigureAsync(absent, "haagent.upgrade.bin_dir", UpgradeTarget.Find()!.BinDirectory);

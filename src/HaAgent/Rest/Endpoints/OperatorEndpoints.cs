@@ -112,11 +112,21 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
     private Task<HttpReply> CancelRestartAsync(HttpRequest request) =>
         _loop.SendAsync(request, new OperatorRequest.CancelRestart());
 
-    private Task<HttpReply> ReinitializeAsync(HttpRequest request)
+    private async Task<HttpReply> ReinitializeAsync(HttpRequest request)
     {
         var body = RequestBody.ParseOptional(request);
         var reinitialize = new OperatorRequest.Reinitialize(IsFlagSet(body, "force"), IsFlagSet(body, "from_leader"));
-        return _loop.SendAsync(request, reinitialize);
+
+        // The job checks this too, but only after the client has received "reinitialize started".
+        if (
+            agent.PublishedStatus.Latest?.Upstream is { } source
+            && await agent.CheckProgramsAsync(source, request.GetStoppingToken()) is { } problem
+        )
+        {
+            return HttpReply.Text(503, $"can not reinitialize, because {problem}");
+        }
+
+        return await _loop.SendAsync(request, reinitialize);
     }
 
     private Task<HttpReply> CheckPromotionAsync(HttpRequest request) =>

@@ -39,6 +39,10 @@ internal sealed record RestDependencies
     /// <summary>Lets a repair discard the WAL that it cannot save.</summary>
     public Action AllowWalLoss { get; init; } = static () => { };
 
+    /// <summary>Returns why this member has no programs for a copy of the given server; null if it has.</summary>
+    public Func<Upstream, CancellationToken, Task<string?>> CheckProgramsAsync { get; init; } =
+        static (_, _) => Task.FromResult<string?>(null);
+
     public required TimeProvider Clock { get; init; }
     public required ILoggerFactory LoggerFactory { get; init; }
 
