@@ -95,7 +95,7 @@ internal static class PostgresQueries
                current_setting('restore_command'),
                EXTRACT(EPOCH FROM pg_postmaster_start_time())::float8,
                current_setting('server_version_num')::int4,
-               CASE WHEN EXISTS (SELECT FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%')
+               CASE WHEN overrides.has_any
                     THEN (SELECT lower({ServerValue}) FROM pg_settings s WHERE name = 'synchronous_commit')
                     ELSE current_setting('synchronous_commit') END,
                current_setting('synchronous_standby_names'),
@@ -119,12 +119,14 @@ internal static class PostgresQueries
                (w.status = 'streaming' AND now() - w.last_msg_receipt_time
                    > NULLIF(current_setting('wal_receiver_timeout'), '0')::interval) IS TRUE,
                CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END,
-               EXISTS (SELECT FROM pg_db_role_setting
-                        WHERE setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)'),
+               overrides.has_local,
                current_setting('synchronized_standby_slots', true)
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m
+         CROSS JOIN (SELECT count(*) > 0 AS has_any,
+                            bool_or(setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)') AS has_local
+                       FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%') overrides
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
           LEFT JOIN (SELECT pid, wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay') AS is_idle
                        FROM pg_stat_activity
