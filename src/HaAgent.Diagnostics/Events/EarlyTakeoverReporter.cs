@@ -9,7 +9,10 @@ using static System.FormattableString;
 
 namespace HaAgent.Diagnostics.Events;
 
-/// <summary>Records the takeovers that <c>observe</c> has left undone, and the isolation of a leader.</summary>
+/// <summary>
+/// Records each takeover that would have happened if the setting were <c>on</c> instead of <c>observe</c>, and each
+/// period in which this leader is cut off.
+/// </summary>
 internal sealed partial class EarlyTakeoverReporter(LocalEventWriter writer, ILogger logger)
 {
     /// <summary>The beginning of the suspicion that would have caused a takeover, until its outcome is known.</summary>
@@ -26,7 +29,8 @@ internal sealed partial class EarlyTakeoverReporter(LocalEventWriter writer, ILo
     {
         var current = view.State.Suspicion?.First;
 
-        // The probes end when the leader's member key expires, which can happen before its lock expires.
+        // The probes end when the leader's member key expires, which can happen before its lock expires. In any other
+        // case in which the leader remains, its host has responded or its agent has written that key.
         var isOutcomePending =
             view.State.Dcs.Last is { LeaderMember: null } last && last.LeaderName == _observed?.Leader;
         if (_observed is { } ended && ended != current && !isOutcomePending)

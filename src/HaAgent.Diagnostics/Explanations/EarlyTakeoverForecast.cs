@@ -61,7 +61,7 @@ internal static class EarlyTakeoverForecast
     private static string? FindMemberObstacle(ClusterSurvey survey)
     {
         var cluster = survey.Cluster;
-        if (cluster.LeaderMember is { EarlyTakeover: not Member.EarlyTakeoverReady } leader)
+        if (cluster.LeaderMember is { IsReadyForTakeover: false } leader)
         {
             return leader.RunsHaAgent
                 ? leader.EarlyTakeover ?? $"{leader.Name} has not applied the setting"

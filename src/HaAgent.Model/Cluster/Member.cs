@@ -116,10 +116,17 @@ public sealed record Member
     public bool HasWriteFault { get; init; }
 
     /// <summary>
-    /// <see cref="EarlyTakeoverReady"/>, or a clause that states what prevents that (<c>haagent.early_takeover</c>).
-    /// Null if the setting is off, or the member is neither the leader nor a synchronous standby.
+    /// The member's side of an early takeover (<c>haagent.early_takeover</c>): <see cref="EarlyTakeoverReady"/>, or a
+    /// description of the obstacle for the operator. Null if the setting is off, or if the member is neither the leader
+    /// nor a synchronous standby.
     /// </summary>
     public string? EarlyTakeover { get; init; }
+
+    /// <summary>
+    /// A logical slot from which this standby can send changes (<c>haagent.standby_slot</c>). Null if it has none, or
+    /// if <c>haagent.early_takeover</c> is off.
+    /// </summary>
+    public string? StandbySlot { get; init; }
 
     /// <summary>
     /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and
@@ -137,6 +144,9 @@ public sealed record Member
     public bool IsRunning => State == PostgresState.Running;
     public bool HasPrimaryRole => Role == PostgresRole.Primary;
     public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
+
+    /// <summary>Whether this leader consents to an early takeover, or this standby would carry one out.</summary>
+    public bool IsReadyForTakeover => EarlyTakeover == EarlyTakeoverReady;
 
     /// <summary>Whether the member key shows a primary that is running or restarting.</summary>
     public bool IsActivePrimary => HasPrimaryRole && State is PostgresState.Running or PostgresState.Restarting;

@@ -8,6 +8,7 @@ using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.Logging;
+using static HaAgent.Runtime.EarlyTakeover.HostProbeTiming;
 
 namespace HaAgent.Runtime.EarlyTakeover;
 
@@ -26,12 +27,10 @@ internal sealed partial class HostMonitor(
 {
     private const string Activity = "the probe of another host";
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(400);
-    private static readonly TimeSpan DcsTimeout = TimeSpan.FromMilliseconds(800);
-
-    /// <summary>While only a link is broken, each further challenge is a chance for an answer to come late.</summary>
+    /// <summary>
+    /// The minimum time between two challenges. If only a link is broken, a late answer to any one of them deposes a
+    /// living leader, so they must be rare.
+    /// </summary>
     private static readonly TimeSpan ChallengeInterval = TimeSpan.FromSeconds(5);
 
     private NodeView? _view;
@@ -70,7 +69,6 @@ internal sealed partial class HostMonitor(
             var nextRoundAt = Now + Interval;
             await loop.Faults.RunAsync(Activity, () => RunRoundAsync(view, takeover));
 
-            // Each failed round reads the DCS. Back off if a link stays broken for longer than any lease.
             var isLasting = Now > loop.Node.State.Suspicion?.First.StartedAt + view.Settings.Ttl;
             await new WakeUp().SleepAsync(alarmClock, isLasting ? Now + SlowInterval : nextRoundAt);
         }
@@ -102,7 +100,7 @@ internal sealed partial class HostMonitor(
 
         var reading = postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None);
         var hasReadDcs = await takeover.RefreshAsync(Now + DcsTimeout, CancellationToken.None);
-        var received = ((await reading).Sql as SqlReading.Answered)?.Received ?? Lsn.Unknown;
+        var received = ((await reading).Sql as SqlReading.Answered)?.Received;
         var leader = view.State.Dcs.Last?.LeaderName ?? NodeName.None;
         loop.Node.ApplyAndWake(
             new HostsProbed(leader, challenge, IsReachable: lost is null, hasReadDcs, startedAt, Now)

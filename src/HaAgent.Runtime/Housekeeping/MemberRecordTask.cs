@@ -85,6 +85,7 @@ internal static partial class MemberRecordTask
             IsDataUnverified = view.State.Data.Record.IsUnverified,
             HasWriteFault = view.State.WriteHealth.HasFault,
             EarlyTakeover = EarlyTakeoverPolicy.GetStatus(view),
+            StandbySlot = EarlyTakeoverPolicy.FindStandbySlot(view),
             ShortTtl = GetShortTtl(view),
             ShortTimingBlocker = view.Settings.ShortTiming is null
                 ? default

@@ -19,6 +19,18 @@ public class EarlyTakeoverPolicyTests
         Given.Now
     );
 
+    private static readonly SlotReading LogicalSlot = new(
+        "cdc",
+        IsPhysical: false,
+        Active: false,
+        default,
+        default,
+        HasXmin: false,
+        "app",
+        "pgoutput",
+        IsLost: false
+    );
+
     [Theory]
     [InlineData("on", false, "b", Member.EarlyTakeoverReady)]
     [InlineData("remote_write", false, "b", Member.EarlyTakeoverReady)]
@@ -51,26 +63,45 @@ public class EarlyTakeoverPolicyTests
     [InlineData(false, "b", false)]
     public void LeaderConsents_OnlyIfItsLogicalSlotsWaitForTheStandby(bool isFailover, string awaited, bool consents)
     {
-        var slot = new SlotReading(
-            "cdc",
-            IsPhysical: false,
-            Active: false,
-            default,
-            default,
-            HasXmin: false,
-            "app",
-            "pgoutput",
-            IsLost: false
-        );
         var leader = Leader(sql =>
             sql with
             {
-                Slots = [slot with { IsFailover = isFailover }],
+                Slots = [LogicalSlot with { IsFailover = isFailover }],
                 SynchronizedStandbySlots = [awaited],
             }
         );
 
         Assert.Equal(consents, EarlyTakeoverPolicy.GetStatus(leader) == Member.EarlyTakeoverReady);
+    }
+
+    [Theory]
+    [InlineData(160000, false, "cdc")]
+    [InlineData(170000, true, null)]
+    [InlineData(150000, false, null)]
+    public void StandbyPublishesSlot_OnlyIfItCanSendChangesFromIt(int version, bool isFailover, string? expected)
+    {
+        var view = Given.Replica().WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On }).Build();
+        var sql = (SqlReading.Answered)view.Postgres.Sql with
+        {
+            Slots = [LogicalSlot with { IsFailover = isFailover }],
+        };
+        var postgres = view.Postgres with { Sql = sql, ServerVersion = version };
+
+        var slot = EarlyTakeoverPolicy.FindStandbySlot(view with { Postgres = postgres });
+
+        Assert.Equal(expected, slot);
+    }
+
+    [Theory]
+    [InlineData("b", Member.EarlyTakeoverReady)]
+    [InlineData("c", "the logical slot cdc on c does not wait for the synchronous standbys")]
+    public void LeaderConsents_OnlyIfSlotOfStandbyIsOnItsSuccessor(string standby, string expected)
+    {
+        var leader = Leader(sql => sql).WithCluster(c => c with { Members = [.. c.Members.Select(AddSlot)] });
+
+        Assert.Equal(expected, EarlyTakeoverPolicy.GetStatus(leader));
+
+        Member AddSlot(Member member) => member.Name.Value == standby ? member with { StandbySlot = "cdc" } : member;
     }
 
     [Fact]

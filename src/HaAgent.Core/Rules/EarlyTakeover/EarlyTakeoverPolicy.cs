@@ -27,12 +27,29 @@ internal static class EarlyTakeoverPolicy
 
         if (view.HasLeaderKey())
         {
-            return FindClusterObstacle(view) ?? FindPrimaryObstacle(view, cluster.Sync) ?? Member.EarlyTakeoverReady;
+            return FindClusterObstacle(view) ?? FindPrimaryObstacle(view, cluster) ?? Member.EarlyTakeoverReady;
         }
 
         return IsRequiredStandby(view) && cluster.Sync.Leader == cluster.LeaderName
             ? FindClusterObstacle(view) ?? FindStandbyObstacle(view) ?? Member.EarlyTakeoverReady
             : null;
+    }
+
+    /// <summary>Returns the value of <see cref="Member.StandbySlot"/> for this node.</summary>
+    public static string? FindStandbySlot(NodeView view)
+    {
+        const int FirstVersionWithStandbyDecoding = 160000;
+        if (
+            view.Settings.EarlyTakeover == EarlyTakeoverMode.Off
+            || view.Postgres.ServerVersion < FirstVersionWithStandbyDecoding
+            || view.Sql() is not { InRecovery: true } sql
+        )
+        {
+            return null;
+        }
+
+        // A standby sends nothing from its copy of a failover slot.
+        return FindUnprotectedSlot(sql, areFailoverSlotsSafe: true);
     }
 
     /// <summary>Returns whether this standby would take over if the leader's host were lost now.</summary>
@@ -70,7 +87,10 @@ internal static class EarlyTakeoverPolicy
     /// Returns whether <c>synchronous_mode</c> was turned off, but a standby may still rely on this primary's commits
     /// waiting for it. The new configuration must then wait until <c>/sync</c> has been cleared.
     /// </summary>
-    /// <remarks>A server that does not respond may need the new configuration, so it only waits briefly.</remarks>
+    /// <remarks>
+    /// The leader clears <c>/sync</c> in its next cycle with the DCS. A server that does not respond may need the new
+    /// configuration to recover, so it waits only until the leader has withdrawn its consent.
+    /// </remarks>
     public static bool MustKeepStandbys(NodeView view)
     {
         if (view.Settings.Sync.IsOn || view.State.Dcs.Last is not { Sync.IsActive: true } cluster)
@@ -83,8 +103,7 @@ internal static class EarlyTakeoverPolicy
         return cluster.LeaderName == view.Self && (HasConsent(cluster) || mayHaveConsented);
     }
 
-    private static bool HasConsent(ClusterState? cluster) =>
-        cluster?.LeaderMember?.EarlyTakeover == Member.EarlyTakeoverReady;
+    private static bool HasConsent(ClusterState? cluster) => cluster?.LeaderMember is { IsReadyForTakeover: true };
 
     private static string? FindClusterObstacle(NodeView view) =>
         view switch
@@ -101,8 +120,9 @@ internal static class EarlyTakeoverPolicy
             _ => null,
         };
 
-    private static string? FindPrimaryObstacle(NodeView view, SyncState sync)
+    private static string? FindPrimaryObstacle(NodeView view, ClusterState cluster)
     {
+        var sync = cluster.Sync;
         if (view.Sql() is not { InRecovery: false } sql)
         {
             return $"{view.Self} does not respond as a primary";
@@ -113,9 +133,9 @@ internal static class EarlyTakeoverPolicy
             return "synchronous_commit is local or off for the server, a role or a database";
         }
 
-        if (FindUnprotectedSlot(sql, sync) is { } slot)
+        if (FindSlotObstacle(sql, cluster) is { } slotObstacle)
         {
-            return $"the logical slot {slot} does not wait for the synchronous standbys";
+            return slotObstacle;
         }
 
         var awaited = view.State.Replication.ParsedNames;
@@ -127,13 +147,28 @@ internal static class EarlyTakeoverPolicy
             : "there is no synchronous standby";
     }
 
-    /// <summary>Returns a logical slot that could send a commit which a synchronous standby lacks, or null.</summary>
-    private static string? FindUnprotectedSlot(SqlReading.Answered sql, SyncState sync)
+    /// <summary>Names a logical slot that could send a commit which a synchronous standby lacks.</summary>
+    private static string? FindSlotObstacle(SqlReading.Answered primary, ClusterState cluster)
     {
-        var doFailoverSlotsWait = sync.Voters.All(voter =>
-            sql.SynchronizedStandbySlots.Contains(new NodeName(voter).ToSlotName())
+        var voters = cluster.Sync.Voters;
+        var doFailoverSlotsWait = voters.All(voter =>
+            primary.SynchronizedStandbySlots.Contains(new NodeName(voter).ToSlotName())
         );
-        var harmless = sql.Slots.Where(slot => slot.IsPhysical || (slot.IsFailover && doFailoverSlotsWait));
+        if (FindUnprotectedSlot(primary, areFailoverSlotsSafe: doFailoverSlotsWait) is { } slot)
+        {
+            return $"the logical slot {slot} does not wait for the synchronous standbys";
+        }
+
+        // The only synchronous standby becomes the new primary, so it has all that its own slots have sent.
+        var others = cluster.Members.Where(member => voters.Length > 1 || !cluster.Sync.Lists(member.Name));
+        return others.FirstOrDefault(member => member.StandbySlot is not null) is { } standby
+            ? $"the logical slot {standby.StandbySlot} on {standby.Name} does not wait for the synchronous standbys"
+            : null;
+    }
+
+    private static string? FindUnprotectedSlot(SqlReading.Answered sql, bool areFailoverSlotsSafe)
+    {
+        var harmless = sql.Slots.Where(slot => slot.IsPhysical || (slot.IsFailover && areFailoverSlotsSafe));
 
         // A temporary slot shows only in its WAL sender.
         var inUse = sql
@@ -161,6 +196,8 @@ internal static class EarlyTakeoverPolicy
         var objection = Disqualification.Find(view)
             ?? Eligibility.CheckData(view)
             ?? Eligibility.CheckAutomaticFailover(view);
-        return objection is null ? null : $"{view.Self} may not become the leader";
+
+        // The text of the objection has LSNs, and would cause a write of the member key in every cycle.
+        return objection is null ? null : $"{view.Self} is not eligible, for the reason that haagentctl why shows";
     }
 }

@@ -81,7 +81,8 @@ internal static class FailsafePolicy
 
         return view.State.Leadership.Authority switch
         {
-            // This leader turns clients away until it knows that no standby has taken over, and the promises show that.
+            // The standbys are reachable again, but the DCS is not, so this leader may still turn clients away. Ask at
+            // once, because the promises prove that no standby has taken over.
             WriteAuthority.Lease
                 when view is { Settings.EarlyTakeover: EarlyTakeoverMode.On, State.Suspicion.Last.IsReachable: true } =>
                 view.State.Failsafe.NextRequestAt,

@@ -33,7 +33,7 @@ public sealed record HostSuspicion(HostsProbed First, HostsProbed Last, int Roun
         var roundsWithoutDcs = round.HasReadDcs ? 0 : (current?.RoundsWithoutDcs ?? 0) + 1;
         return new(current?.First ?? round, round, roundsWithoutDcs)
         {
-            HasWalStopped = current?.Last.Received == round.Received,
+            HasWalStopped = round.Received is not null && current?.Last.Received == round.Received,
         };
     }
 
@@ -57,6 +57,6 @@ public sealed record HostsProbed(
     Instant EndedAt
 ) : NodeEvent
 {
-    /// <summary>The LSN that the local standby had received after the probes; unknown on a primary.</summary>
-    public Lsn Received { get; init; }
+    /// <summary>The LSN that the local standby had received after the probes; null if the query has failed.</summary>
+    public Lsn? Received { get; init; }
 }

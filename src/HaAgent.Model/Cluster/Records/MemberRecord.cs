@@ -163,6 +163,7 @@ public static class MemberRecord
             IsDataUnverified = record.IsTrue("haagent", "data_unverified"),
             HasWriteFault = record.IsTrue("haagent", "write_fault"),
             EarlyTakeover = record.GetText("haagent", "early_takeover"),
+            StandbySlot = record.GetText("haagent", "standby_slot"),
             ShortTtl = record.GetInteger("haagent", "ttl") is { } seconds and > 0 and < int.MaxValue
                 ? TimeSpan.FromSeconds(seconds)
                 : null,
@@ -213,6 +214,7 @@ public static class MemberRecord
             ["write_fault"] = JsonText.Flag(fields.HasWriteFault),
             ["data_unverified"] = JsonText.Flag(fields.IsDataUnverified),
             ["early_takeover"] = fields.EarlyTakeover,
+            ["standby_slot"] = fields.StandbySlot,
             ["checkpointer_pid"] = fields.CheckpointerPid,
         }.WithoutNulls();
     }

@@ -97,4 +97,7 @@ public sealed record MemberRecordFields
 
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.EarlyTakeover"/>
     public string? EarlyTakeover { get; init; }
+
+    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.StandbySlot"/>
+    public string? StandbySlot { get; init; }
 }

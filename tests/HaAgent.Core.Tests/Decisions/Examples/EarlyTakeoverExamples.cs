@@ -5,6 +5,7 @@ using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
@@ -19,7 +20,10 @@ internal static class EarlyTakeoverExamples
         HasReadDcs: true,
         Given.Now,
         Given.Now
-    );
+    )
+    {
+        Received = Given.DefaultLsn,
+    };
 
     public static readonly RuleExample[] All =
     [
@@ -44,7 +48,11 @@ internal static class EarlyTakeoverExamples
             "The lost host has two synchronous standbys",
             After(Failed).WithSyncStandbys(0, "b", "c")
         ),
-        KeepsFollowing("WAL still arrives", After(Failed with { Received = Given.DefaultLsn })),
+        KeepsFollowing("WAL still arrives", After(Failed with { Received = new Lsn(Given.DefaultLsn.Value + 1) })),
+        KeepsFollowing(
+            "the standby has not shown whether WAL arrives",
+            After(Failed with { Received = null }).WithState(s => s.Apply(Failed with { Received = null }))
+        ),
         KeepsFollowing("the DCS is stalled", After(Failed with { HasReadDcs = false })),
         KeepsFollowing("the probes are old", After(Failed with { EndedAt = Given.Now - TimeSpan.FromSeconds(2) })),
         KeepsFollowing("the probes concern an earlier leader", After(Failed with { Leader = new("c") })),

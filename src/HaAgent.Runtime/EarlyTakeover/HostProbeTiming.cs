@@ -1,0 +1,18 @@
+namespace HaAgent.Runtime.EarlyTakeover;
+
+/// <summary>The timing of the host probes, in the agent and in <c>--follow-leader</c>.</summary>
+public static class HostProbeTiming
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
+    /// Each failed round reads the DCS, so this interval applies once a link has been broken for longer than a lease.
+    /// </summary>
+    public static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a host has to respond in one round.</summary>
+    public static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>The limit for each request that a failed round sends to the DCS.</summary>
+    public static readonly TimeSpan DcsTimeout = TimeSpan.FromMilliseconds(800);
+}
