@@ -24,15 +24,15 @@ public sealed class DeposedLeaderDetectorTests
     public void ReportsTakeoverOnce_EvenAfterAnOutageOfTheDcs()
     {
         Assert.Null(_detector.Observe(cluster: null));
-        Assert.Same(Leader, _detector.Observe(Cluster(Self)));
-        Assert.Null(_detector.Observe(Cluster(Self)));
+        Assert.Same(Leader, _detector.Observe(WithMode("on")));
+        Assert.Null(_detector.Observe(WithMode("on")));
     }
 
     [Fact]
     public void IgnoresElection()
     {
         Assert.Null(_detector.Observe(Cluster(NodeName.None)));
-        Assert.Null(_detector.Observe(Cluster(Self)));
+        Assert.Null(_detector.Observe(WithMode("on")));
     }
 
     [Fact]
@@ -40,6 +40,15 @@ public sealed class DeposedLeaderDetectorTests
     {
         var former = Leader with { EarlyTakeover = "a switchover or a manual failover is in progress" };
 
-        Assert.Null(_detector.Observe(Cluster(Self) with { Members = [former] }));
+        Assert.Null(_detector.Observe(WithMode("on") with { Members = [former] }));
     }
+
+    [Fact]
+    public void IgnoresFailover_InObserveMode() => Assert.Null(_detector.Observe(WithMode("observe")));
+
+    private static ClusterState WithMode(string mode) =>
+        Cluster(Self) with
+        {
+            Config = new($$$"""{"haagent":{"early_takeover":"{{{mode}}}"}}""", new(1)),
+        };
 }

@@ -1,9 +1,14 @@
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Routing.EarlyTakeover;
 
-/// <summary>Recognizes an early takeover in consecutive snapshots of the DCS. Not thread-safe.</summary>
-/// <remarks>In any other leader change, the leader first withdraws its consent, or the lock is first free.</remarks>
+/// <summary>
+/// Recognizes a leader that has lost the lock while it ran as a primary, if <c>haagent.early_takeover</c> is on. Its
+/// host does not close its connections. Not thread-safe.
+/// </summary>
+/// <remarks>A leader that steps down first withdraws its consent to an early takeover.</remarks>
 internal sealed class DeposedLeaderDetector
 {
     private Member? _leader;
@@ -23,10 +28,9 @@ internal sealed class DeposedLeaderDetector
             return null;
         }
 
-        return
-            (cluster.FindMember(former.Name) ?? former)
-                is { IsRunning: true, HasPrimaryRole: true, EarlyTakeover: Member.EarlyTakeoverReady }
-            ? former
-            : null;
+        var latest = cluster.FindMember(former.Name) ?? former;
+        var wasServing = latest is { IsRunning: true, HasPrimaryRole: true, IsReadyForTakeover: true };
+        var mode = FailoverSchema.EarlyTakeover.ReadOrDefault(DynamicDocument.Parse(cluster.Config?.Json ?? "{}"));
+        return wasServing && mode == EarlyTakeoverMode.On ? former : null;
     }
 }

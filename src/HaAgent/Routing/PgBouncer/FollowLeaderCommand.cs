@@ -14,6 +14,7 @@ using HaAgent.Net;
 using HaAgent.Platform;
 using HaAgent.Postgres.PgBouncer;
 using HaAgent.Rest.PeerClient;
+using HaAgent.Runtime.EarlyTakeover;
 using HaAgent.Runtime.Status;
 using HaAgent.Systemd;
 
@@ -27,9 +28,6 @@ internal static class FollowLeaderCommand
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
     private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FirstLeaderTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan HostProbeInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan HostProbeTimeout = TimeSpan.FromMilliseconds(400);
-    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(800);
 
     /// <summary>
     /// The follower has no lease. This timing lets it notice a lost DCS server within a few seconds, which matters if
@@ -130,18 +128,25 @@ internal static class FollowLeaderCommand
     private static async Task ProbeLeaderHostAsync(PoolerContext context, CancellationToken cancellationToken)
     {
         Member? leader = null;
+        var respondedAt = context.Now;
         while (context.Dcs.EarlyTakeover is { } takeover)
         {
             leader = context.Cluster is { } cluster ? cluster.LeaderMember : leader;
             if (
-                leader is { EarlyTakeover: Member.EarlyTakeoverReady }
-                && await HostProbe.IsAliveAsync(leader, HostProbeTimeout, Clock) == false
+                leader is { IsReadyForTakeover: true }
+                && await HostProbe.IsAliveAsync(leader, HostProbeTiming.ProbeTimeout, Clock) == false
             )
             {
-                await takeover.RefreshAsync(context.Now + RefreshTimeout, cancellationToken);
+                await takeover.RefreshAsync(context.Now + HostProbeTiming.DcsTimeout, cancellationToken);
+            }
+            else
+            {
+                respondedAt = context.Now;
             }
 
-            await Task.Delay(HostProbeInterval, Clock, cancellationToken);
+            var mayBeDeposedSoon = leader is { IsReadyForTakeover: true } && context.Now < respondedAt + DcsTiming.Ttl;
+            var interval = mayBeDeposedSoon ? HostProbeTiming.Interval : HostProbeTiming.SlowInterval;
+            await Task.Delay(interval, Clock, cancellationToken);
         }
     }
 

@@ -33,12 +33,19 @@ internal sealed class PoolerRepointer(
     private readonly HashSet<string> _following = [];
     private Instant _mayReloadAt;
     private Instant _repointedAt;
-    private bool _hasFileChanged;
+    private bool _mustReload;
     private bool _mayUseFormerLeader;
-    private bool _followsEarlyTakeover;
-    private bool _mustRetryLogins;
+    private TakeoverStage _takeover;
     private PoolerTarget? _applied;
     private string? _loggedProblem;
+
+    /// <summary>What remains to be done after an early takeover.</summary>
+    private enum TakeoverStage
+    {
+        None,
+        Disconnect,
+        RetryLogins,
+    }
 
     public PgBouncerOptions Options => options;
 
@@ -60,15 +67,15 @@ internal sealed class PoolerRepointer(
     {
         var previous = Target;
         Target = context.FindTarget() ?? Target;
-        _followsEarlyTakeover |= _takeovers.Observe(context.Cluster) is not null;
+        _takeover = _takeovers.Observe(context.Cluster) is null ? _takeover : TakeoverStage.Disconnect;
         var isMonitoredOnly = options.DatabasesFile is null;
         using var step = Target == previous || isMonitoredOnly ? null : context.Progress?.Begin();
         try
         {
-            if (_mustRetryLogins)
+            if (_takeover == TakeoverStage.RetryLogins)
             {
                 // PgBouncer counts a server login that RELOAD or KILL has interrupted as a failure.
-                _mustRetryLogins = false;
+                _takeover = TakeoverStage.None;
                 await _console.RetryServerLoginsAsync(ReconnectPeriod);
             }
 
@@ -83,7 +90,11 @@ internal sealed class PoolerRepointer(
             await Outage.ResumeIfDueAsync(cancellationToken);
             if (LogFile is null || Problem is not null)
             {
-                LogFile = (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("logfile", "");
+                var settings = await _console.GetSettingsAsync(cancellationToken);
+
+                // An earlier process may have died while it had suspended this setting. A reload restores it.
+                _mustReload |= LogFile is null && settings.GetValueOrDefault("server_login_retry") == "0";
+                LogFile = settings.GetValueOrDefault("logfile", "");
             }
 
             Report(problem);
@@ -119,7 +130,7 @@ internal sealed class PoolerRepointer(
         try
         {
             var (entries, hasChanged) = new PgBouncerDatabasesFile(path, options.Databases).PointTo(target.Server);
-            _hasFileChanged |= hasChanged;
+            _mustReload |= hasChanged;
             return (entries, null);
         }
         catch (PgBouncerException e)
@@ -145,7 +156,7 @@ internal sealed class PoolerRepointer(
         // The console does not show the fallback entry, and an earlier process may have died before its reload.
         var isFallbackUnverified = _applied is null && entries.Contains(PgBouncerDatabasesFile.Fallback);
         var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
-        if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
+        if (_mustReload || (isOutdated && context.Now >= _mayReloadAt))
         {
             var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
             var afterOutage = Outage.DueDatabases;
@@ -155,7 +166,7 @@ internal sealed class PoolerRepointer(
                 await Outage.FinishAsync();
             }
 
-            (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            (_mustReload, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
             var before = databases.Select(database => (database.Name, database.Server));
             databases = await _console.GetDatabasesAsync(cancellationToken);
             var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
@@ -179,9 +190,9 @@ internal sealed class PoolerRepointer(
         if (_mayUseFormerLeader)
         {
             _mayUseFormerLeader = !await TryDisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
-            if (_followsEarlyTakeover && !_mayUseFormerLeader)
+            if (_takeover == TakeoverStage.Disconnect && !_mayUseFormerLeader)
             {
-                (_followsEarlyTakeover, _mustRetryLogins) = (false, true);
+                _takeover = TakeoverStage.RetryLogins;
                 wake();
             }
         }
@@ -258,7 +269,7 @@ internal sealed class PoolerRepointer(
 
     /// <summary>An early takeover ends long before any TCP timeout.</summary>
     private async Task<bool> MayTimeOutSoonAsync(CancellationToken cancellationToken) =>
-        !_followsEarlyTakeover
+        _takeover != TakeoverStage.Disconnect
         && context.Now < _repointedAt + TcpTimeoutGrace
         && (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("tcp_user_timeout", "0") != "0";
 
