@@ -95,7 +95,12 @@ public static class Ports
         listener.SetRawSocketOption(SocketLevel, AttachFilter, MemoryMarshal.AsBytes(program));
 
         // A process that was just killed may still have the port.
-        SpinWait.SpinUntil(TryBind, TimeSpan.FromSeconds(10));
+        if (!SpinWait.SpinUntil(TryBind, TimeSpan.FromSeconds(10)))
+        {
+            listener.Dispose();
+            throw new InvalidOperationException($"Port {port} is still in use.");
+        }
+
         listener.Listen();
         return listener;
 
