@@ -148,6 +148,7 @@ public class WriteProbeTests
 
         for (var round = 0; round < 6; round++)
         {
+            a.Server.RequestProbe();
             var status = a.Server.ProbeAsync(TestServer.DeadlineIn(1), TestServer.Cancellation);
             Assert.Equal(WriteFault.None, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server);
             await status;
@@ -158,7 +159,9 @@ public class WriteProbeTests
             .Select(process => process.Title)
             .Where(title => title.EndsWith(" waiting", StringComparison.Ordinal))
             .ToList();
-        Assert.True(waiting.Count <= 3, string.Join('\n', waiting));
+
+        // One login each for the heartbeat, the on-demand probe, the connection probe and the probe of new logins.
+        Assert.True(waiting.Count <= 4, string.Join('\n', waiting));
         await WhileSuspendedAsync(a.Pid, async () =>
             Assert.Equal(WriteFault.NoResponse, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(1))).Server)
         );
