@@ -19,7 +19,9 @@ internal sealed class ServingLeader
         statuses.Published += OnPublished;
     }
 
-    /// <summary>The leader; null while its server is not running, and during or just after a handover.</summary>
+    /// <summary>
+    /// The leader; null while its server is not running, while it is cut off, and during or just after a handover.
+    /// </summary>
     public Member? Current => _term is { } term && Instant.Now(_clock) >= term.Since + SettleTime ? term.Leader : null;
 
     private void OnPublished(NodeStatus status)
@@ -29,7 +31,8 @@ internal sealed class ServingLeader
         // The local status is newer than this member's key, and is available during a DCS outage.
         var mayServe =
             leader?.Name == status.Name
-                ? status.IsLeader(status.PublishedAt) && status is { State: PostgresState.Running, HasProcedure: false }
+                ? status.IsLeader(status.PublishedAt)
+                    && status is { State: PostgresState.Running, HasProcedure: false, IsIsolated: false }
                 : status.Cluster is not null;
         if (!mayServe || leader is not { IsRunning: true, Role: PostgresRole.Primary or PostgresRole.StandbyLeader })
         {

@@ -38,7 +38,7 @@ internal static partial class PgBouncerLog
     [LoggerMessage(
         EventId = 7005,
         Level = LogLevel.Warning,
-        Message = "Paused PgBouncer at {Pooler}, because the server at {Server} is down"
+        Message = "Paused PgBouncer at {Pooler}, because the server at {Server} is down or cut off"
     )]
     public static partial void PausedForOutage(ILogger logger, PoolerAddress pooler, PoolerAddress server);
 
