@@ -19,17 +19,23 @@ internal static class EarlyTakeoverForecast
             return null;
         }
 
-        return FindObstacle(survey) is { } obstacle
-            ? $"A lost host would be replaced when its lease ends, not by an early takeover: {obstacle}."
-            : "A lost host would be replaced by an early takeover, without waiting for its lease.";
+        if (FindObstacle(survey) is { } obstacle)
+        {
+            return $"There would be no early takeover, because {obstacle}.";
+        }
+
+        // The leader's host often runs a server of the DCS too.
+        return survey.Names.Any(name => survey.HasFinding(name, FindingCatalog.DcsServerDown))
+            ? "A server of the DCS is down. An early takeover would replace the primary's host only if the DCS keeps its quorum without that host."
+            : "If the primary's host were lost, it would be replaced by an early takeover, without waiting for its lease.";
     }
 
     public static IEnumerable<Finding> Find(ClusterSurvey survey)
     {
         var mode = survey.Settings.EarlyTakeover;
 
-        // A missing synchronous standby has a finding of its own.
-        var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && survey.Cluster.Sync.Voters.IsEmpty;
+        // A missing synchronous standby has a finding of its own, and a new one publishes its status within moments.
+        var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
         if (survey.Cluster.IsUnlocked || mode == EarlyTakeoverMode.Off || lacksStandby)
         {
             yield break;
@@ -43,7 +49,7 @@ internal static class EarlyTakeoverForecast
             ),
             var obstacle => FindingCatalog.EarlyTakeover.Warning(
                 $"no early takeover would happen, because {obstacle}",
-                "a lost host would be replaced when its lease ends",
+                "a failover after the loss of the primary's host would wait for its lease",
                 "Remove the cause, or set haagent.early_takeover to off.",
                 survey.GetCommands(survey.Cluster.LeaderName).Why()
             ),
@@ -60,6 +66,12 @@ internal static class EarlyTakeoverForecast
 
     private static string? FindMemberObstacle(ClusterSurvey survey)
     {
+        // The members publish this obstacle too, but only after the command that pauses has returned.
+        if (survey.Settings.Pause)
+        {
+            return "the cluster is paused";
+        }
+
         var cluster = survey.Cluster;
         if (cluster.LeaderMember is { IsReadyForTakeover: false } leader)
         {
@@ -68,14 +80,19 @@ internal static class EarlyTakeoverForecast
                 : $"{leader.Name} runs Patroni";
         }
 
-        // A member key outlives its agent, so count only the standbys that respond.
-        var statuses = cluster
-            .Members.Where(member => member.Name != cluster.LeaderName && cluster.Sync.Lists(member.Name))
-            .Where(member => survey.Reports.Any(report => report.Name == member.Name && report.Error is null))
-            .Select(member => member.EarlyTakeover)
-            .ToList();
+        var statuses = GetStandbyStatuses(survey);
         return statuses.Contains(Member.EarlyTakeoverReady)
             ? null
             : statuses.FirstOrDefault() ?? "no synchronous standby is ready";
     }
+
+    /// <summary>A member key outlives its agent, so only the synchronous standbys that respond count.</summary>
+    private static List<string> GetStandbyStatuses(ClusterSurvey survey) =>
+        [
+            .. from member in survey.Cluster.Members
+            where member.Name != survey.Cluster.LeaderName && survey.Cluster.Sync.Lists(member.Name)
+            where survey.Reports.Any(report => report.Name == member.Name && report.Error is null)
+            where member.EarlyTakeover is not null || !member.RunsHaAgent
+            select member.EarlyTakeover ?? $"{member.Name} runs Patroni",
+        ];
 }

@@ -120,7 +120,9 @@ public static class FailoverSchema
         {
             true => EarlyTakeoverMode.On,
             false => EarlyTakeoverMode.Off,
-            null => ValueParsers.GetText(node) == "observe" ? EarlyTakeoverMode.Observe : null,
+            null when "observe".Equals(ValueParsers.GetText(node), StringComparison.OrdinalIgnoreCase) =>
+                EarlyTakeoverMode.Observe,
+            null => null,
         };
 
     /// <summary>Reads <c>off</c> and the other false booleans, but not the number 0, as an infinite time.</summary>

@@ -26,6 +26,9 @@ public class LostHostTakeoverTests : TakeoverTestBase
         Assert.Equal(["detection", "challenge", "promotion"], phases.Take(3).Select(phase => $"{phase!["name"]}"));
         await Task.WhenAll(writers.Select(writer => writer.WaitForCommitAsync(Timeout)));
         Assert.Equal(0, await Fixture.StopWritersAndCountLostRowsAsync(roles.Standby));
+        await Eventually.HoldsAsync("why names the lost etcd member as a condition", Timeout, async () =>
+            (await RunCtlAsync("why")).Contains("only if the DCS keeps its quorum", StringComparison.Ordinal)
+        );
 
         await Fixture.RepairAsync();
         Assert.Equal(roles.Standby, (await Fixture.WaitUntilArmedAsync()).Leader);
@@ -75,11 +78,19 @@ public class LostHostTakeoverTests : TakeoverTestBase
         Assert.Equal((postmaster, 1), (leader.FindPostmasterPid(), await GetTimelineAsync(leader)));
 
         var roles = await Fixture.WaitUntilArmedAsync();
+        await Cluster.Dcs.WaitForRenewalAsync(await Cluster.ReadLeaderKeyAsync(), Timeout);
         await Fixture.PartitionAsync(leader);
         await WaitUntilServingAsync(routes, leader, isServing: false);
         Assert.True(await leader.IsWritableAsync());
         await WaitForTakeoverAsync(roles);
         await WaitUntilServingAsync(routes, roles.Standby, isServing: true);
+        await Eventually.HoldsAsync($"{leader.Name} is fenced", Timeout, async () =>
+        {
+            var isPaused = (await routes.GetPooler(leader).GetDatabaseAsync()).IsPaused;
+            var isWritable = await leader.IsWritableAsync();
+            Assert.True(isPaused || !isWritable, "The pooler of the deposed primary was resumed.");
+            return !isWritable;
+        });
     }
 
     private async Task WaitUntilServingAsync(TakeoverRoutes routes, TestNode node, bool isServing)
