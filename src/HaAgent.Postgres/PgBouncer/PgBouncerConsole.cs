@@ -46,9 +46,16 @@ public sealed record ServerUse(string Database, bool IsSessionPool, string Ident
 /// </remarks>
 public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
 {
+    /// <summary>This setting is 0 during <see cref="TryDisconnectAsync"/>.</summary>
+    public const string ClientLimit = "max_client_conn";
+
+    /// <summary>This setting is 0 during <see cref="RetryServerLoginsAsync"/>.</summary>
+    public const string LoginRetry = "server_login_retry";
+
     private const string AdminDatabase = "pgbouncer";
     private const int AbandonedLoginSeconds = 10;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LoginPollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly string[] HarmlessResumeErrors = ["not paused", "no such database"];
     private static readonly string[] ServerCountColumns = ["sv_active", "sv_idle", "sv_used", "sv_tested"];
 
@@ -175,19 +182,20 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     /// <param name="period">For how long the same applies to the pools whose clients arrive later.</param>
     public async Task RetryServerLoginsAsync(TimeSpan period = default)
     {
-        var configured = (await GetSettingsAsync(CancellationToken.None))["server_login_retry"];
-        await SetAsync("server_login_retry", "0");
+        var configured = (await GetSettingsAsync(CancellationToken.None))[LoginRetry];
+        if (configured == "0")
+        {
+            return; // Another process may have set it, and will restore the configured value.
+        }
+
+        await SetAsync(LoginRetry, "0");
         await Task.Delay(period, clock);
-        await SetAsync("server_login_retry", configured);
+        await SetAsync(LoginRetry, configured);
     }
 
     /// <summary>Changes a setting until the next reload.</summary>
     public Task SetAsync(string name, string value) =>
-        ExecuteAsync(
-            [$"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'"],
-            [],
-            CancellationToken.None
-        );
+        ExecuteAsync([FormatSet(name, value)], [], CancellationToken.None);
 
     /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
     /// <returns>False if nothing was done, as before PgBouncer 1.24, or if a connection has no client.</returns>
@@ -212,26 +220,41 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     }
 
     /// <summary>Closes all client and server connections of a database that is not paused.</summary>
-    /// <returns>False if nothing was done, because the database is forwarding a cancel request.</returns>
+    /// <returns>
+    /// False if nothing was done, because the database is forwarding a cancel request, or because the agent of another
+    /// cluster is doing the same in this pooler.
+    /// </returns>
     public async Task<bool> TryDisconnectAsync(string database, CancellationToken cancellationToken)
     {
-        // KILL crashes PgBouncer 1.18 while it forwards a cancel request.
-        var pools = (await ShowAsync("POOLS", cancellationToken)).Where(row => row("database") == database);
-        if (pools.Any(row => ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0))
+        var limit = (await GetSettingsAsync(cancellationToken))[ClientLimit];
+        if (limit == "0" || await IsCancelingAsync(database, cancellationToken))
         {
             return false;
         }
 
-        // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
-        await ExecuteAsync(
-            [
-                $"KILL {PostgresQueries.QuoteIdentifier(database)}",
-                $"RESUME {PostgresQueries.QuoteIdentifier(database)}",
-            ],
-            ["already", "not paused"],
-            cancellationToken
-        );
-        return true;
+        // KILL frees the pool of a client that is logging in, which makes that client hang or PgBouncer crash. DISABLE
+        // would not prevent that, because it rejects a client only after its authentication.
+        string[] commands = [];
+        try
+        {
+            await SetAsync(ClientLimit, "0");
+            await WaitForLoginsAsync(database, cancellationToken);
+
+            // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
+            commands = await IsCancelingAsync(database, cancellationToken)
+                ? []
+                : [.. ForEach("KILL", [database]), .. ForEach("RESUME", [database])];
+        }
+        finally
+        {
+            await ExecuteAsync(
+                [.. commands, FormatSet(ClientLimit, limit)],
+                ["already", "not paused"],
+                CancellationToken.None
+            );
+        }
+
+        return commands is not [];
     }
 
     /// <summary>Reloads the configuration, and resumes the given databases as <see cref="ResumeAsync"/> does.</summary>
@@ -261,6 +284,31 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
 
     private static int ToInteger(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private static string FormatSet(string name, string value) =>
+        $"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'";
+
+    /// <summary>KILL crashes PgBouncer 1.18 while it forwards a cancel request.</summary>
+    private async Task<bool> IsCancelingAsync(string database, CancellationToken cancellationToken) =>
+        (await ShowAsync("POOLS", cancellationToken))
+            .Where(row => row("database") == database)
+            .Any(row => ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0);
+
+    /// <summary>Waits up to half a second, because a client that has died ends its login only with a timeout.</summary>
+    private async Task WaitForLoginsAsync(string database, CancellationToken cancellationToken)
+    {
+        const int MaxPolls = 25;
+        for (var poll = 0; poll < MaxPolls; poll++)
+        {
+            var sockets = await ShowAsync("SOCKETS", cancellationToken);
+            if (!sockets.Any(socket => socket("state") == "cl_login" && socket("database") == database))
+            {
+                return;
+            }
+
+            await Task.Delay(LoginPollInterval, clock, cancellationToken);
+        }
+    }
 
     /// <summary>Returns each row as a function from column name to text, because the columns vary by version.</summary>
     private async Task<IEnumerable<Func<string, string>>> ShowAsync(string subject, CancellationToken cancellationToken)

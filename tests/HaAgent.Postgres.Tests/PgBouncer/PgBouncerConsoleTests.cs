@@ -4,6 +4,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.PgBouncer;
+using Npgsql;
 
 namespace HaAgent.Postgres.Tests.PgBouncer;
 
@@ -85,6 +86,46 @@ public sealed class PgBouncerConsoleTests : IDisposable
         // This command fails unless the pooler is still paused.
         await pooler.RunAsync("RESUME");
         Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
+    }
+
+    [Fact]
+    public async Task DisconnectsClientThatIsLoggingIn()
+    {
+        await using var pooler = await StartAsync();
+        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        var settings = await console.GetSettingsAsync(Token);
+        var (isAsked, password) = (new TaskCompletionSource(), new TaskCompletionSource<string>());
+        await using var source = new NpgsqlDataSourceBuilder(
+            $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable"
+        )
+            .UsePasswordProvider(
+                _ => "",
+                async (_, _) =>
+                {
+                    isAsked.SetResult();
+                    return await password.Task;
+                }
+            )
+            .Build();
+        var login = source.OpenConnectionAsync(Token).AsTask();
+        await isAsked.Task;
+
+        var disconnection = console.TryDisconnectAsync(Database, Token);
+        await Eventually.HoldsAsync(
+            "the console waits for the login, or is done",
+            TimeSpan.FromMinutes(1),
+            async () =>
+                disconnection.IsCompleted
+                || (await pooler.RunAsync("SHOW CONFIG")).Any(row =>
+                    row["key"] == PgBouncerConsole.ClientLimit && row["value"] == "0"
+                ),
+            Token
+        );
+        password.SetResult(PgBouncerServer.AdminPassword);
+
+        Assert.True(await disconnection);
+        Assert.Equal("database removed", (await Assert.ThrowsAsync<PostgresException>(() => login)).MessageText);
+        Assert.Equal(settings, await console.GetSettingsAsync(Token));
     }
 
     [Fact]

@@ -92,8 +92,10 @@ internal sealed class PoolerRepointer(
             {
                 var settings = await _console.GetSettingsAsync(cancellationToken);
 
-                // An earlier process may have died while it had suspended this setting. A reload restores it.
-                _mustReload |= LogFile is null && settings.GetValueOrDefault("server_login_retry") == "0";
+                // A process may have died while it had suspended a setting, which a reload restores. The operator may
+                // have configured no login retry, so that counts only at the start.
+                _mustReload |= settings.GetValueOrDefault(PgBouncerConsole.ClientLimit) == "0";
+                _mustReload |= settings.GetValueOrDefault(PgBouncerConsole.LoginRetry) == "0" && LogFile is null;
                 LogFile = settings.GetValueOrDefault("logfile", "");
             }
 
