@@ -131,7 +131,15 @@ internal static class FollowLeaderCommand
         var respondedAt = context.Now;
         while (context.Dcs.EarlyTakeover is { } takeover)
         {
-            leader = context.Cluster is { } cluster ? cluster.LeaderMember : leader;
+            // Keep probing a deposed leader until its successor serves, because the watch may not have recovered yet.
+            if (
+                context.Cluster?.LeaderMember is { } current
+                && (current.Name == leader?.Name || context.FindTarget() is not null)
+            )
+            {
+                leader = current;
+            }
+
             if (
                 leader is { IsReadyForTakeover: true }
                 && await HostProbe.IsAliveAsync(leader, HostProbeTiming.ProbeTimeout, Clock) == false
