@@ -406,7 +406,7 @@ internal static class Eligibility
     }
 
     /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
-    /// <remarks>A replica that lacks WAL of this node may be cut off from the server, and then misses its exit.</remarks>
+    /// <remarks>A replica that is behind this node may be cut off from the server, and then misses its exit.</remarks>
     private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
         (isConnected && !view.State.WriteHealth.HasFault)
         || GetDirectlyStreamingPeers(view)
