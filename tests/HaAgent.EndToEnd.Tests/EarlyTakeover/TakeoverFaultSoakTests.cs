@@ -81,6 +81,9 @@ public class TakeoverFaultSoakTests : TakeoverTestBase
     private async Task<Round> RunRoundAsync(Random random)
     {
         var (old, standby, replica) = await Fixture.WaitUntilArmedAsync();
+
+        // Each timeline leaves a copy of the current segment until that ends, and pg_rewind would transfer them all.
+        await old.QueryAsync("SELECT pg_switch_wal()::text");
         var fault = random.GetItems(Enum.GetValues<HostFault>(), 1)[0];
         var isBrief = random.Next(4) == 0 && fault != HostFault.PowerCut;
         List<WriterClient> beside = [Fixture.StartWriter(old, old, old)];
