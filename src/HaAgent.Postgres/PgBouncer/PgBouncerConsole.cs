@@ -46,13 +46,13 @@ public sealed record ServerUse(string Database, bool IsSessionPool, string Ident
 /// </remarks>
 public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
 {
-    /// <summary>This setting is 0 during <see cref="TryDisconnectAsync"/>.</summary>
-    public const string ClientLimit = "max_client_conn";
-
-    /// <summary>This setting is 0 during <see cref="RetryServerLoginsAsync"/>.</summary>
-    public const string LoginRetry = "server_login_retry";
-
     private const string AdminDatabase = "pgbouncer";
+    private const string ClientLimit = "max_client_conn";
+    private const string LoginRetry = "server_login_retry";
+
+    /// <summary>A temporary <see cref="LoginRetry"/>. It is not 0, because an operator may configure that.</summary>
+    private const string ShortLoginRetry = "0.001";
+
     private const int AbandonedLoginSeconds = 10;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LoginPollInterval = TimeSpan.FromMilliseconds(20);
@@ -183,14 +183,27 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     public async Task RetryServerLoginsAsync(TimeSpan period = default)
     {
         var configured = (await GetSettingsAsync(CancellationToken.None))[LoginRetry];
-        if (configured == "0")
+        if (configured == ShortLoginRetry)
         {
-            return; // Another process may have set it, and will restore the configured value.
+            return; // Another process has set it, and will restore the configured value.
         }
 
-        await SetAsync(LoginRetry, "0");
+        await SetAsync(LoginRetry, ShortLoginRetry);
         await Task.Delay(period, clock);
         await SetAsync(LoginRetry, configured);
+    }
+
+    /// <summary>
+    /// Reloads the pooler if an interrupted <see cref="RetryServerLoginsAsync"/> or <see cref="TryDisconnectAsync"/>
+    /// has left its temporary setting in force.
+    /// </summary>
+    public async Task RestoreSettingsAsync(CancellationToken cancellationToken)
+    {
+        var settings = await GetSettingsAsync(cancellationToken);
+        if (settings[ClientLimit] == "0" || settings[LoginRetry] == ShortLoginRetry)
+        {
+            await ReloadAsync([], cancellationToken);
+        }
     }
 
     /// <summary>Changes a setting until the next reload.</summary>
@@ -294,7 +307,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             .Where(row => row("database") == database)
             .Any(row => ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0);
 
-    /// <summary>Waits up to half a second, because a client that has died ends its login only with a timeout.</summary>
+    /// <summary>Gives up after about half a second, because a dead client's login ends only with a timeout.</summary>
     private async Task WaitForLoginsAsync(string database, CancellationToken cancellationToken)
     {
         const int MaxPolls = 25;

@@ -117,7 +117,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
             async () =>
                 disconnection.IsCompleted
                 || (await pooler.RunAsync("SHOW CONFIG")).Any(row =>
-                    row["key"] == PgBouncerConsole.ClientLimit && row["value"] == "0"
+                    row["key"] == "max_client_conn" && row["value"] == "0"
                 ),
             Token
         );
@@ -126,6 +126,21 @@ public sealed class PgBouncerConsoleTests : IDisposable
         Assert.True(await disconnection);
         Assert.Equal("database removed", (await Assert.ThrowsAsync<PostgresException>(() => login)).MessageText);
         Assert.Equal(settings, await console.GetSettingsAsync(Token));
+    }
+
+    [Theory]
+    [InlineData("max_client_conn", "0", "100")]
+    [InlineData("server_login_retry", "0.001", "1")]
+    [InlineData("server_login_retry", "0", "0")]
+    public async Task RestoresOnlyItsOwnTemporarySettings(string name, string value, string expected)
+    {
+        await using var pooler = await StartAsync();
+        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await pooler.RunAsync($"SET {name} = '{value}'");
+
+        await console.RestoreSettingsAsync(Token);
+
+        Assert.Equal(expected, (await console.GetSettingsAsync(Token))[name]);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ internal sealed class PoolerRepointer(
     private readonly HashSet<string> _following = [];
     private Instant _mayReloadAt;
     private Instant _repointedAt;
-    private bool _mustReload;
+    private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
     private TakeoverStage _takeover;
     private PoolerTarget? _applied;
@@ -90,13 +90,8 @@ internal sealed class PoolerRepointer(
             await Outage.ResumeIfDueAsync(cancellationToken);
             if (LogFile is null || Problem is not null)
             {
-                var settings = await _console.GetSettingsAsync(cancellationToken);
-
-                // A process may have died while it had suspended a setting, which a reload restores. The operator may
-                // have configured no login retry, so that counts only at the start.
-                _mustReload |= settings.GetValueOrDefault(PgBouncerConsole.ClientLimit) == "0";
-                _mustReload |= settings.GetValueOrDefault(PgBouncerConsole.LoginRetry) == "0" && LogFile is null;
-                LogFile = settings.GetValueOrDefault("logfile", "");
+                await _console.RestoreSettingsAsync(cancellationToken);
+                LogFile = (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("logfile", "");
             }
 
             Report(problem);
@@ -132,7 +127,7 @@ internal sealed class PoolerRepointer(
         try
         {
             var (entries, hasChanged) = new PgBouncerDatabasesFile(path, options.Databases).PointTo(target.Server);
-            _mustReload |= hasChanged;
+            _hasFileChanged |= hasChanged;
             return (entries, null);
         }
         catch (PgBouncerException e)
@@ -158,7 +153,7 @@ internal sealed class PoolerRepointer(
         // The console does not show the fallback entry, and an earlier process may have died before its reload.
         var isFallbackUnverified = _applied is null && entries.Contains(PgBouncerDatabasesFile.Fallback);
         var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
-        if (_mustReload || (isOutdated && context.Now >= _mayReloadAt))
+        if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
         {
             var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
             var afterOutage = Outage.DueDatabases;
@@ -168,7 +163,7 @@ internal sealed class PoolerRepointer(
                 await Outage.FinishAsync();
             }
 
-            (_mustReload, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
             var before = databases.Select(database => (database.Name, database.Server));
             databases = await _console.GetDatabasesAsync(cancellationToken);
             var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
