@@ -75,15 +75,15 @@ public class EarlyTakeoverPolicyTests
     }
 
     [Theory]
-    [InlineData(160000, false, "cdc")]
+    [InlineData(170000, false, "cdc")]
     [InlineData(170000, true, null)]
     [InlineData(150000, false, null)]
-    public void StandbyPublishesSlot_OnlyIfItCanSendChangesFromIt(int version, bool isFailover, string? expected)
+    public void StandbyPublishesSlot_OnlyIfItCanSendChangesFromIt(int version, bool isCopy, string? expected)
     {
         var view = Given.Replica().WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On }).Build();
         var sql = (SqlReading.Answered)view.Postgres.Sql with
         {
-            Slots = [LogicalSlot with { IsFailover = isFailover }],
+            Slots = [LogicalSlot with { IsFailover = true, IsSynchronized = isCopy }],
         };
         var postgres = view.Postgres with { Sql = sql, ServerVersion = version };
 

@@ -48,8 +48,8 @@ internal static class EarlyTakeoverPolicy
             return null;
         }
 
-        // A standby sends nothing from its copy of a failover slot.
-        return FindUnprotectedSlot(sql, areFailoverSlotsSafe: true);
+        // A standby sends nothing from a synchronized copy. A former primary can still have its own failover slot.
+        return FindUnprotectedSlot(sql, isProtected: slot => slot.IsSynchronized);
     }
 
     /// <summary>Returns whether this standby would take over if the leader's host were lost now.</summary>
@@ -154,9 +154,9 @@ internal static class EarlyTakeoverPolicy
         var doFailoverSlotsWait = voters.All(voter =>
             primary.SynchronizedStandbySlots.Contains(new NodeName(voter).ToSlotName())
         );
-        if (FindUnprotectedSlot(primary, areFailoverSlotsSafe: doFailoverSlotsWait) is { } slot)
+        if (FindUnprotectedSlot(primary, isProtected: slot => slot.IsFailover && doFailoverSlotsWait) is { } name)
         {
-            return $"the logical slot {slot} does not wait for the synchronous standbys";
+            return $"the logical slot {name} does not wait for the synchronous standbys";
         }
 
         // The only synchronous standby becomes the new primary, so it has all that its own slots have sent.
@@ -166,9 +166,9 @@ internal static class EarlyTakeoverPolicy
             : null;
     }
 
-    private static string? FindUnprotectedSlot(SqlReading.Answered sql, bool areFailoverSlotsSafe)
+    private static string? FindUnprotectedSlot(SqlReading.Answered sql, Func<SlotReading, bool> isProtected)
     {
-        var harmless = sql.Slots.Where(slot => slot.IsPhysical || (slot.IsFailover && areFailoverSlotsSafe));
+        var harmless = sql.Slots.Where(slot => slot.IsPhysical || slot.IsLost || isProtected(slot));
 
         // A temporary slot shows only in its WAL sender.
         var inUse = sql
