@@ -3,6 +3,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -67,6 +68,26 @@ public class HungWalReceiverElectionTests
                 }
             );
         Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
+    }
+
+    [Theory]
+    [InlineData(0, ReasonId.AcquiringAsBestCandidate)]
+    [InlineData(100, ReasonId.StillReceivingWal)]
+    public void TrustsLaggingReceiver_OnlyIfItHasAdvanced(ulong receivedBytes, ReasonId expected)
+    {
+        var published = new Lsn(Given.DefaultLsn.Value - 1000);
+        var given = WithServer(Candidate("a", ReplicationState.None, isPeerHung: false), RemoteServerState.Stopped)
+            .WithCluster(WithPublishedPositions)
+            .WithState(s => s.With(new() { LastWithLeader = WithPublishedPositions(Given.Replica().Build().Cluster!) }))
+            .WithPeer("c", published.Value + receivedBytes, change: peer => peer with { IsStreaming = true });
+
+        Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
+
+        ClusterState WithPublishedPositions(ClusterState cluster) =>
+            cluster with
+            {
+                Members = [.. cluster.Members.Select(m => m with { RunsHaAgent = true, Position = published })],
+            };
     }
 
     [Fact]

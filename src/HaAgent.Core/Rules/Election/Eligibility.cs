@@ -307,8 +307,11 @@ internal static class Eligibility
             || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);
     }
 
+    private static bool Follows(NodeView view, NodeName upstream) =>
+        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream;
+
     private static bool IsStreamingFrom(NodeView view, NodeName upstream) =>
-        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream && view.Sql() is { IsStreaming: true };
+        Follows(view, upstream) && view.Sql() is { IsStreaming: true };
 
     /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>
     /// <remarks>
@@ -389,7 +392,6 @@ internal static class Eligibility
         }
 
         var wasPrimary = view.State.Dcs.LastWithLeader?.LeaderMember is { HasPrimaryRole: true };
-        var followsLeader = view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
         var isConnected = IsStreamingFrom(view, leader);
         return response.Server switch
         {
@@ -402,16 +404,27 @@ internal static class Eligibility
         };
 
         bool IsPeerConnected() =>
-            GetDirectlyStreamingPeers(view).Any(peer => !(followsLeader && peer.Answer.IsWalReceiverHung));
+            GetDirectlyStreamingPeers(view).Any(peer => !(Follows(view, leader) && peer.Answer.IsWalReceiverHung));
     }
 
     /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
-    /// <remarks>A replica that is behind this node may be cut off from the server, and then misses its exit.</remarks>
     private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
         (isConnected && !view.State.WriteHealth.HasFault)
         || GetDirectlyStreamingPeers(view)
-            .Where(peer => peer.Answer.Position >= view.Position())
+            .Where(peer => !MayBeCutOff(view, peer.Name, peer.Answer.Position))
             .Any(peer => !peer.Answer.HasWriteFault && view.Cluster?.FindMember(peer.Name) is { RunsHaAgent: true });
+
+    /// <summary>
+    /// Returns whether a replica is behind this node, and has received no WAL since the last position that it published
+    /// under the old leader. A replica that is cut off from the server misses its exit, and still reports streaming.
+    /// </summary>
+    private static bool MayBeCutOff(NodeView view, NodeName replica, Lsn position)
+    {
+        var hasAdvanced =
+            view.State.Dcs.LastWithLeader?.FindMember(replica) is { Position.IsKnown: true } earlier
+            && position > earlier.Position;
+        return position < view.Position() && !hasAdvanced;
+    }
 
     private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetDirectlyStreamingPeers(
         NodeView view
