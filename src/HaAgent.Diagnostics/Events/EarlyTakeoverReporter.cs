@@ -29,8 +29,8 @@ internal sealed partial class EarlyTakeoverReporter(LocalEventWriter writer, ILo
     {
         var current = view.State.Suspicion?.First;
 
-        // The probes end when the leader's member key expires, which can happen before its lock expires. In any other
-        // case in which the leader remains, its host has responded or its agent has written that key.
+        // The suspicion also ends when the leader's member key expires, because there is no address left to probe. The
+        // lock may expire a moment later, so wait for that before reporting that the leader has survived.
         var isOutcomePending =
             view.State.Dcs.Last is { LeaderMember: null } last && last.LeaderName == _observed?.Leader;
         if (_observed is { } ended && ended != current && !isOutcomePending)

@@ -112,7 +112,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
             var wasStopped = member.State == PostgresState.Stopped;
             var message = wasStopped
                 ? $"{member.Name} has left the cluster after it was stopped"
-                : $"{member.Name} has left the cluster: its agent no longer renews its member key in the DCS";
+                : $"{member.Name} has left the cluster: its member key has expired or was deleted";
             var shared = Create(view, EventKinds.MemberLeft, $"{member.Name} {member.LeaseId}", message);
             sink.Record(
                 shared with

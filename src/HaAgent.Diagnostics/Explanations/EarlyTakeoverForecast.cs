@@ -33,18 +33,17 @@ internal static class EarlyTakeoverForecast
     public static IEnumerable<Finding> Find(ClusterSurvey survey)
     {
         var mode = survey.Settings.EarlyTakeover;
-
-        // A missing synchronous standby has a finding of its own, and a new one publishes its status within moments.
-        var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
-        if (survey.Cluster.IsUnlocked || mode == EarlyTakeoverMode.Off || lacksStandby)
+        if (survey.Cluster.IsUnlocked || mode == EarlyTakeoverMode.Off)
         {
             yield break;
         }
 
+        // A missing synchronous standby has a finding of its own, and a new one publishes its status within moments.
+        var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
         yield return FindObstacle(survey) switch
         {
             null => FindingCatalog.EarlyTakeover.Ok("an early takeover is ready"),
-            var obstacle when mode == EarlyTakeoverMode.Observe => FindingCatalog.EarlyTakeover.Ok(
+            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby => FindingCatalog.EarlyTakeover.Ok(
                 $"no early takeover, because {obstacle}"
             ),
             var obstacle => FindingCatalog.EarlyTakeover.Warning(

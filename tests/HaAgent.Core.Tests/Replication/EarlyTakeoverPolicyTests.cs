@@ -92,6 +92,20 @@ public class EarlyTakeoverPolicyTests
         Assert.Equal(expected, slot);
     }
 
+    [Fact]
+    public void StandbyKeepsPublishingSlot_WhileItsQueryFails()
+    {
+        var view = Given
+            .Replica()
+            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { StandbySlot = "cdc" })] })
+            .Build();
+        var postgres = view.Postgres with { Sql = new SqlReading.Unknown("too many clients") };
+
+        Assert.Null(EarlyTakeoverPolicy.FindStandbySlot(view));
+        Assert.Equal("cdc", EarlyTakeoverPolicy.FindStandbySlot(view with { Postgres = postgres }));
+    }
+
     [Theory]
     [InlineData("b", Member.EarlyTakeoverReady)]
     [InlineData("c", "the logical slot cdc on c does not wait for the synchronous standbys")]

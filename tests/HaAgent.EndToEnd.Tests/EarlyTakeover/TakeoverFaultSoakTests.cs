@@ -82,7 +82,8 @@ public class TakeoverFaultSoakTests : TakeoverTestBase
     {
         var (old, standby, replica) = await Fixture.WaitUntilArmedAsync();
 
-        // Each timeline leaves a copy of the current segment until that ends, and pg_rewind would transfer them all.
+        // Each promotion copies the current WAL segment, and no copy is removed while that segment is in use. Switch to
+        // the next segment, so that pg_wal, which pg_rewind transfers in full, does not grow with every round.
         await old.QueryAsync("SELECT pg_switch_wal()::text");
         var fault = random.GetItems(Enum.GetValues<HostFault>(), 1)[0];
         var isBrief = random.Next(4) == 0 && fault != HostFault.PowerCut;

@@ -39,11 +39,18 @@ internal static class EarlyTakeoverPolicy
     public static string? FindStandbySlot(NodeView view)
     {
         const int FirstVersionWithStandbyDecoding = 160000;
-        if (
-            view.Settings.EarlyTakeover == EarlyTakeoverMode.Off
-            || view.Postgres.ServerVersion < FirstVersionWithStandbyDecoding
-            || view.Sql() is not { InRecovery: true } sql
-        )
+        if (view.Settings.EarlyTakeover == EarlyTakeoverMode.Off)
+        {
+            return null;
+        }
+
+        if (view.Sql() is not { } sql)
+        {
+            // A server that rejects the agent's query may still send changes to a consumer.
+            return view.State.Dcs.Last?.FindMember(view.Self)?.StandbySlot;
+        }
+
+        if (!sql.InRecovery || view.Postgres.ServerVersion < FirstVersionWithStandbyDecoding)
         {
             return null;
         }
@@ -198,6 +205,6 @@ internal static class EarlyTakeoverPolicy
             ?? Eligibility.CheckAutomaticFailover(view);
 
         // The text of the objection has LSNs, and would cause a write of the member key in every cycle.
-        return objection is null ? null : $"{view.Self} is not eligible, for the reason that haagentctl why shows";
+        return objection is null ? null : $"{view.Self} is not eligible for an automatic failover";
     }
 }

@@ -6,7 +6,7 @@ namespace HaAgent.Routing.EarlyTakeover;
 
 /// <summary>
 /// Recognizes a leader that has lost the lock while it ran as a primary, if <c>haagent.early_takeover</c> is on. Its
-/// host does not close its connections. Not thread-safe.
+/// host is probably lost, and then cannot close the connections of its clients. Not thread-safe.
 /// </summary>
 /// <remarks>A leader that steps down first withdraws its consent to an early takeover.</remarks>
 internal sealed class DeposedLeaderDetector
@@ -29,8 +29,12 @@ internal sealed class DeposedLeaderDetector
         }
 
         var latest = cluster.FindMember(former.Name) ?? former;
-        var wasServing = latest is { IsRunning: true, HasPrimaryRole: true, IsReadyForTakeover: true };
+        if (latest is not { IsRunning: true, HasPrimaryRole: true, IsReadyForTakeover: true })
+        {
+            return null;
+        }
+
         var mode = FailoverSchema.EarlyTakeover.ReadOrDefault(DynamicDocument.Parse(cluster.Config?.Json ?? "{}"));
-        return wasServing && mode == EarlyTakeoverMode.On ? former : null;
+        return mode == EarlyTakeoverMode.On ? former : null;
     }
 }
