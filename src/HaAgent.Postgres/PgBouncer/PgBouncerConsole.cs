@@ -33,6 +33,9 @@ public sealed record PoolUsage(string Database, int Clients, int WaitingClients,
 {
     /// <summary>Whether a server connection is being opened.</summary>
     public bool IsConnecting { get; init; }
+
+    /// <summary>Whether a client's cancel request is being forwarded.</summary>
+    public bool IsCanceling { get; init; }
 }
 
 /// <summary>One client's uninterrupted use of a server connection. It is equal in two polls if it continues.</summary>
@@ -50,7 +53,10 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     private const string ClientLimit = "max_client_conn";
     private const string LoginRetry = "server_login_retry";
 
-    /// <summary>A temporary <see cref="LoginRetry"/>. It is not 0, because an operator may configure that.</summary>
+    /// <summary>
+    /// The temporary value of <see cref="LoginRetry"/>, in seconds. It works like 0, but no operator would configure
+    /// it, so an agent that finds it knows that it has to be restored.
+    /// </summary>
     private const string ShortLoginRetry = "0.001";
 
     private const int AbandonedLoginSeconds = 10;
@@ -128,6 +134,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             )
             {
                 IsConnecting = ToInteger(row("sv_login")) > 0,
+                IsCanceling = ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0,
             },
         ];
 
@@ -194,13 +201,21 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     }
 
     /// <summary>
-    /// Reloads the pooler if an interrupted <see cref="RetryServerLoginsAsync"/> or <see cref="TryDisconnectAsync"/>
-    /// has left its temporary setting in force.
+    /// Restores a temporary setting that an interrupted <see cref="RetryServerLoginsAsync"/> or
+    /// <see cref="TryDisconnectAsync"/> has left in force.
     /// </summary>
-    public async Task RestoreSettingsAsync(CancellationToken cancellationToken)
+    /// <param name="settings">The result of <see cref="GetSettingsAsync"/>.</param>
+    public async Task RestoreSettingsAsync(
+        IReadOnlyDictionary<string, string> settings,
+        CancellationToken cancellationToken
+    )
     {
-        var settings = await GetSettingsAsync(cancellationToken);
-        if (settings[ClientLimit] == "0" || settings[LoginRetry] == ShortLoginRetry)
+        if (settings[ClientLimit] is ['-', .. var configured])
+        {
+            await SetAsync(ClientLimit, configured);
+        }
+
+        if (settings[LoginRetry] == ShortLoginRetry)
         {
             await ReloadAsync([], cancellationToken);
         }
@@ -240,7 +255,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     public async Task<bool> TryDisconnectAsync(string database, CancellationToken cancellationToken)
     {
         var limit = (await GetSettingsAsync(cancellationToken))[ClientLimit];
-        if (limit == "0" || await IsCancelingAsync(database, cancellationToken))
+        if (limit.StartsWith('-') || await IsCancelingAsync(database, cancellationToken))
         {
             return false;
         }
@@ -250,7 +265,8 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         string[] commands = [];
         try
         {
-            await SetAsync(ClientLimit, "0");
+            // A negative limit rejects new clients, and keeps the configured value in case this process dies.
+            await SetAsync(ClientLimit, $"-{limit}");
             await WaitForLoginsAsync(database, cancellationToken);
 
             // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
@@ -303,11 +319,10 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
 
     /// <summary>KILL crashes PgBouncer 1.18 while it forwards a cancel request.</summary>
     private async Task<bool> IsCancelingAsync(string database, CancellationToken cancellationToken) =>
-        (await ShowAsync("POOLS", cancellationToken))
-            .Where(row => row("database") == database)
-            .Any(row => ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0);
+        (await GetPoolsAsync(cancellationToken)).Any(pool => pool.Database == database && pool.IsCanceling);
 
-    /// <summary>Gives up after about half a second, because a dead client's login ends only with a timeout.</summary>
+    /// <summary>Waits until no client is logging in to a database, but for at most about half a second.</summary>
+    /// <remarks>The login of a client on the lost host would last until <c>client_login_timeout</c>.</remarks>
     private async Task WaitForLoginsAsync(string database, CancellationToken cancellationToken)
     {
         const int MaxPolls = 25;

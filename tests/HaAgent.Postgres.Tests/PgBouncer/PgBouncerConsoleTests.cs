@@ -117,7 +117,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
             async () =>
                 disconnection.IsCompleted
                 || (await pooler.RunAsync("SHOW CONFIG")).Any(row =>
-                    row["key"] == "max_client_conn" && row["value"] == "0"
+                    row["key"] == "max_client_conn" && row["value"] == "-100"
                 ),
             Token
         );
@@ -128,8 +128,23 @@ public sealed class PgBouncerConsoleTests : IDisposable
         Assert.Equal(settings, await console.GetSettingsAsync(Token));
     }
 
+    [Fact]
+    public async Task NegativeClientLimitRejectsNewClients()
+    {
+        await using var pooler = await StartAsync();
+        await pooler.RunAsync("SET max_client_conn = '-100'");
+        await using var source = NpgsqlDataSource.Create(
+            $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable"
+        );
+
+        var rejection = await Assert.ThrowsAsync<PostgresException>(() => source.OpenConnectionAsync(Token).AsTask());
+
+        Assert.Contains("max_client_conn", rejection.MessageText, StringComparison.Ordinal);
+    }
+
     [Theory]
-    [InlineData("max_client_conn", "0", "100")]
+    [InlineData("max_client_conn", "-70", "70")]
+    [InlineData("max_client_conn", "0", "0")]
     [InlineData("server_login_retry", "0.001", "1")]
     [InlineData("server_login_retry", "0", "0")]
     public async Task RestoresOnlyItsOwnTemporarySettings(string name, string value, string expected)
@@ -138,7 +153,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
         await pooler.RunAsync($"SET {name} = '{value}'");
 
-        await console.RestoreSettingsAsync(Token);
+        await console.RestoreSettingsAsync(await console.GetSettingsAsync(Token), Token);
 
         Assert.Equal(expected, (await console.GetSettingsAsync(Token))[name]);
     }

@@ -90,8 +90,9 @@ internal sealed class PoolerRepointer(
             await Outage.ResumeIfDueAsync(cancellationToken);
             if (LogFile is null || Problem is not null)
             {
-                await _console.RestoreSettingsAsync(cancellationToken);
-                LogFile = (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("logfile", "");
+                var settings = await _console.GetSettingsAsync(cancellationToken);
+                await _console.RestoreSettingsAsync(settings, cancellationToken);
+                LogFile = settings.GetValueOrDefault("logfile", "");
             }
 
             Report(problem);
