@@ -51,7 +51,9 @@ public sealed partial record NodeState
             ProcedureStarted started => this with
             {
                 Procedure = started.Procedure,
-                Server = started.Procedure.IsOperatorRequested ? Server.WithoutAnyBackoff() : Server,
+                Server = started.Procedure.IsOperatorRequested
+                    ? Server.WithOperatorProcedure(started.Procedure.ReplacesData)
+                    : Server,
             },
             RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
             _ => null,

@@ -182,22 +182,27 @@ internal sealed class ReinitCommand : CtlCommand
                 else if (isComplete || ++stoppedPolls[member.Name] > MaxStoppedPolls)
                 {
                     display.Show([]);
-                    PrintResult(context, member, isComplete ? null : status.Problem ?? status.State);
+                    PrintResult(context, member.Name, status, isComplete);
                     waitingFor.Remove(member);
                 }
             }
         }
     }
 
-    private static void PrintResult(CtlContext context, Member member, string? problem)
+    private static void PrintResult(CtlContext context, NodeName member, MemberReport status, bool hasStarted)
     {
-        if (problem is null)
+        if (!hasStarted)
         {
-            context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
-            return;
+            context.MarkFailed($"PostgreSQL has not started on {member}: {status.Problem ?? status.State}");
         }
-
-        context.MarkFailed($"PostgreSQL has not started on {member.Name}: {PrintableText.Escape(problem)}");
+        else if (status.Document.IsTrue("haagent", "reinit_incomplete"))
+        {
+            context.MarkFailed($"{member} has kept its data directory. \"haagentctl events\" shows why.");
+        }
+        else
+        {
+            context.Terminal.WriteLine($"Reinitialize is completed on: {member}");
+        }
     }
 
     /// <remarks>Only <c>pg_basebackup</c> reports a total. Otherwise the agent measures the directory.</remarks>

@@ -177,6 +177,22 @@ public class ReinitCommandTests
     }
 
     [Fact]
+    public async Task Fails_WhenMemberStartsWithItsOldData()
+    {
+        await using var member = new FakeMemberApi(
+            (200, ""),
+            (200, """{"state":"running","haagent":{"reinit_incomplete":true}}""")
+        );
+        var ctl = new InProcessCtl(SampleClusters.ThreeMembers(member.Url));
+
+        var result = await ctl.RunAsync("reinit", "batman", "n1", "--force", "--wait");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("n1 has kept its data directory", result.Error, Ordinal);
+        Assert.DoesNotContain("completed on", result.Out, Ordinal);
+    }
+
+    [Fact]
     public async Task DoesNotWaitForMemberThatRefused()
     {
         await using var member = new FakeMemberApi((503, "I am the leader, can not reinitialize"));

@@ -33,6 +33,9 @@ public sealed record ServerState
     /// </summary>
     public bool IsDirectoryReplaced { get; internal init; }
 
+    /// <summary>Whether an operator has requested a reinitialization, and no replica has been created since.</summary>
+    public bool IsReinitIncomplete { get; internal init; }
+
     /// <summary>Whether fencing is in progress. Nothing else may act on the server during that time.</summary>
     public bool IsBeingFenced { get; internal init; }
 
@@ -298,6 +301,13 @@ public sealed record ServerState
             IsStopExpected = false,
             Role = LocalRole.Replica,
             CreationBackoff = default,
+            IsReinitIncomplete = false,
+        };
+
+    internal ServerState WithOperatorProcedure(bool replacesData) =>
+        WithoutAnyBackoff() with
+        {
+            IsReinitIncomplete = IsReinitIncomplete || replacesData,
         };
 
     internal ServerState WithFenceStarted() => this with { IsBeingFenced = true, WasFenced = true };
