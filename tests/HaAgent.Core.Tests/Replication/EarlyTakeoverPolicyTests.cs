@@ -100,6 +100,7 @@ public class EarlyTakeoverPolicyTests
             .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
             .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { StandbySlot = "cdc" })] })
             .Build();
+        view = view with { State = StateAfter.Readings(view) };
         var postgres = view.Postgres with { Sql = new SqlReading.Unknown("too many clients") };
 
         Assert.Null(EarlyTakeoverPolicy.FindStandbySlot(view));
