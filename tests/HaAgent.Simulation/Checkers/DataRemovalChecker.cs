@@ -1,4 +1,5 @@
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
@@ -14,7 +15,8 @@ internal sealed class DataRemovalChecker(SimCluster cluster)
 
     public const string Removed = "removed";
 
-    private readonly Dictionary<SimNode, TimeSpan> _lastSeenAsPrimary = [];
+    /// <summary>The directory is that of the time, because an unmount replaces it.</summary>
+    private readonly Dictionary<SimNode, (TimeSpan At, SimDirectory Directory)> _lastSeenAsPrimary = [];
 
     public long CheckCount { get; private set; }
 
@@ -25,7 +27,7 @@ internal sealed class DataRemovalChecker(SimCluster cluster)
         {
             if (node.Server.Instance is { IsInRecovery: false, Postmaster.IsDead: false })
             {
-                _lastSeenAsPrimary[node] = cluster.World.Time.Now;
+                _lastSeenAsPrimary[node] = (cluster.World.Time.Now, node.Server.Directory);
             }
         }
     }
@@ -46,9 +48,9 @@ internal sealed class DataRemovalChecker(SimCluster cluster)
             );
         }
 
-        foreach (var (other, at) in _lastSeenAsPrimary)
+        var own = node.Server.Directory;
+        foreach (var (other, (at, source)) in _lastSeenAsPrimary)
         {
-            var (own, source) = (node.Server.Directory, other.Server.Directory);
             var isSameCluster =
                 source.SystemIdentifier == own.SystemIdentifier
                 || source.Branch?.Generation > own.Branch?.Generation

@@ -73,7 +73,7 @@ internal sealed class MaintenancePhase(FaultContext context)
 
     private IEnumerable<PhaseWait> SwitchOverTwice()
     {
-        for (var i = 0; i < 2; i++)
+        for (var i = 0; i < 2 && MayHaveCandidate(); i++)
         {
             yield return PhaseWait.For(context.Random.Seconds(0, 3));
             yield return new(() => FindCandidates().Length > 0, RecoveryTimeout, "a standby can take over");
@@ -104,6 +104,12 @@ internal sealed class MaintenancePhase(FaultContext context)
         context.Exemptions.EndPause();
         yield return new(() => !context.Exemptions.IsLockUnreliable, RecoveryTimeout);
     }
+
+    /// <summary>A switchover needs a synchronous standby, which the sites may not allow for this leader.</summary>
+    private bool MayHaveCandidate() =>
+        Cluster.LeaderNode is not { } leader
+        || Cluster.Synchronous.Mode == "off"
+        || Cluster.Nodes.Any(node => node != leader && Cluster.Plan.MayBeSynchronous(node.Name, leader.Name));
 
     private SimNode[] FindCandidates()
     {
