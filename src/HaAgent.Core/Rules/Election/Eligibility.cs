@@ -297,11 +297,18 @@ internal static class Eligibility
             return false;
         }
 
+        // The last leader may have released the lock without a promotion, while an earlier primary still sends WAL.
+        var hasNewWal = view.Sql() is { IsStreaming: true } && view.State.LastWalChange?.Since > loss.At;
+        if (hasNewWal && !Follows(view, loss.Leader) && view.Settings.Tags.ReplicateFrom.IsNone)
+        {
+            return false;
+        }
+
         var response = Candidates.GetReading(view, loss.Leader)?.Response;
         var isDown =
             view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
-        var isStillSendingWal = IsStreamingFrom(view, loss.Leader) && view.State.LastWalChange?.Since > loss.At;
+        var isStillSendingWal = hasNewWal && Follows(view, loss.Leader);
         return loss.Leader == view.Self
             || response is PeerResponse.Answered { InRecovery: true }
             || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);

@@ -224,6 +224,12 @@ internal static class WriteGateExamples
             "The leader key was deleted, and WAL arrives from a server whose member key says that it is stopped",
             AfterReleaseByStoppedLeader(walChangedAt: Given.Now + TimeSpan.FromMilliseconds(1))
         ),
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
+            "This replica has released a lock that it was given by hand, and WAL still arrives from the old primary",
+            AfterReleaseByStoppedLeader(walChangedAt: Given.Now + TimeSpan.FromMilliseconds(1))
+                .WithLeaderLost(LockEndCause.Released, leader: "b")
+        ),
         Expect<AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,
             "The leader has stopped and released the lock, and no WAL has arrived since",
