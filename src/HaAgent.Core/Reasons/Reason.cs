@@ -71,6 +71,7 @@ public enum ReasonId
     // Write authority
     WriteAuthorityExpired,
     LockHeldByOtherMember,
+    ReplacedByEarlyTakeover,
     LeaderKeyMissing,
     LeaseAboutToExpire,
     LeaseTooShortToStart,

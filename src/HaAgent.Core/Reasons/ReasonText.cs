@@ -47,6 +47,8 @@ public static class ReasonText
             (ReasonId.WriteAuthorityExpired, var facts) => $"fencing: the lease {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.LockHeldByOtherMember, var facts) =>
                 $"demoting self because I do not have the lock and I was a leader: {facts.Node} has it",
+            (ReasonId.ReplacedByEarlyTakeover, var facts) =>
+                $"fencing: {facts.Node} has been the primary on a newer timeline, so this server may lack commits",
             (ReasonId.LeaderKeyMissing, _) =>
                 "demoted self because failed to update leader lock in DCS: the key is gone",
             (ReasonId.LeaseTooShortToStart, var facts) =>

@@ -38,10 +38,11 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     public void Depose(SimNode node) => _deposedAt[node] = cluster.World.Time.Now;
 
     /// <summary>Returns true if an early takeover has replaced the node, and its lease may not have ended.</summary>
-    public bool IsDeposed(SimNode node) =>
-        _deposedAt.TryGetValue(node, out var at)
-        && cluster.World.Time.Now <= at + LongestLease
-        && cluster.Leader != node.Name;
+    public bool WasDeposed(SimNode node) =>
+        _deposedAt.TryGetValue(node, out var at) && cluster.World.Time.Now <= at + LongestLease;
+
+    /// <summary>Like <see cref="WasDeposed"/>, but false if the leader key has the node's name again.</summary>
+    public bool IsDeposed(SimNode node) => WasDeposed(node) && cluster.Leader != node.Name;
 
     public void BeginPause() => IsPaused = true;
 

@@ -60,6 +60,11 @@ internal sealed class SynchronousModeChecker
             return; // Invariant S1 checks for a second writer. If one is allowed, its commits may be lost.
         }
 
+        if (_cluster.LeaderNode is { } leader && leader.Server == ack.Server && _exemptions.WasDeposed(leader))
+        {
+            CheckCommitsOf(leader);
+        }
+
         if (ack.StandbyConfirmations > 0)
         {
             _cluster.World.Count("commit waited for a standby");
@@ -135,6 +140,21 @@ internal sealed class SynchronousModeChecker
         if (_cluster.Leader != node.Name)
         {
             return; // Invariant S3 checks for a server that becomes writable without the lock.
+        }
+
+        // A deposed leader that is cut off may restart its server under its old lease, and an operator may have put its
+        // name into the leader key. It must then acknowledge no commit, so it is checked when it does.
+        if (!_exemptions.WasDeposed(node))
+        {
+            CheckCommitsOf(node);
+        }
+    }
+
+    private void CheckCommitsOf(SimNode node)
+    {
+        if (IsExempt)
+        {
+            return;
         }
 
         // A restore discards the commits after its target.

@@ -165,6 +165,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),
         .. Kinds<Decision.PollPeers>(EarlyTakeoverPolling),
         .. Kinds<Decision.TakeOverLock>(TakingOverEarly),
+        .. Kinds<Decision.Fence>(ReplacedByEarlyTakeover),
         .. Kinds<Decision.Wait>(EarlyTakeoverObserved),
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(

@@ -90,6 +90,25 @@ internal static class EarlyTakeoverPolicy
         && suspicion.First.Leader == view.Self
         && view.Authority is not (WriteAuthority.FailsafePromises or WriteAuthority.Pause);
 
+    /// <summary>Returns the member that has led on a newer timeline than this running primary has, or null.</summary>
+    /// <remarks>
+    /// A primary that was cut off during a takeover never sees its successor in the leader key if an operator has
+    /// written the old name there in the meantime. An edit of <c>/sync</c> alone starts no timeline.
+    /// </remarks>
+    public static NodeName? FindSuccessor(NodeView view)
+    {
+        if (
+            view.Settings.EarlyTakeover != EarlyTakeoverMode.On
+            || view.Sql() is not { InRecovery: false } sql
+            || view.Cluster is not { Sync: { IsActive: true, IsUnreadable: false } sync } cluster
+        )
+        {
+            return null;
+        }
+
+        return sync.Leader != view.Self && cluster.HighestTimeline > sql.Timeline ? sync.Leader : null;
+    }
+
     /// <summary>
     /// Returns whether <c>synchronous_mode</c> was turned off, but a standby may still rely on this primary's commits
     /// waiting for it. The new configuration must then wait until <c>/sync</c> has been cleared.

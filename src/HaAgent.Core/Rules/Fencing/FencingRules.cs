@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Promotion;
@@ -37,6 +38,11 @@ internal static class FencingRules
             FenceIfWalPositionRegressed
         ),
         Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
+        Rule.Automatic(
+            "F35",
+            "Fence a primary that an early takeover has replaced, even if the leader key has its name again.",
+            FenceIfReplaced
+        ),
         Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
         Rule.Automatic(
             "F45",
@@ -110,6 +116,11 @@ internal static class FencingRules
 
         return new Fence(view.At, new Reason(ReasonId.LockHeldByOtherMember, new Facts { Node = view.LeaderName() }));
     }
+
+    private static Decision? FenceIfReplaced(NodeView view) =>
+        IsSubjectToFencing(view) && EarlyTakeoverPolicy.FindSuccessor(view) is { } successor
+            ? new Fence(view.At, new Reason(ReasonId.ReplacedByEarlyTakeover, new Facts { Node = successor }))
+            : null;
 
     private static Decision? FenceIfLeaderKeyGone(NodeView view)
     {

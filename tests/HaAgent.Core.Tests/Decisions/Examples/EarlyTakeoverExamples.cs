@@ -38,6 +38,21 @@ internal static class EarlyTakeoverExamples
             "Another synchronous standby has more WAL of the lost host",
             After(Failed).WithSyncStandbys(0, "b", "c").WithPeer("c", Given.DefaultLsn.Value + 1)
         ),
+        Expect<Decision.Fence>(
+            ReasonId.ReplacedByEarlyTakeover,
+            "An operator has given the leader key back to a primary whose successor has written",
+            Given
+                .Primary()
+                .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+                .WithSyncStandbys(0, "c")
+                .WithCluster(c =>
+                    c with
+                    {
+                        Sync = c.Sync with { Leader = new("b") },
+                        Timelines = TimelineNumbers.None with { Highest = new(2) },
+                    }
+                )
+        ),
         KeepsFollowing(
             "the challenge was answered",
             After(Failed).WithCluster(c => c with { ChallengeVersion = default })
