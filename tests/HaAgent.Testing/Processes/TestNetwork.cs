@@ -132,9 +132,11 @@ public sealed class TestNetwork : IAsyncDisposable
         for (var number = 0; ; number++)
         {
             var network = new TestNetwork(number);
+
+            // The timer of the forward delay would enable a port again that was disabled soon after its creation.
             var result = await CommandRunner.RunAsync(
                 InstalledPrograms.Ip,
-                ["link", "add", network.Bridge, "type", "bridge"],
+                ["link", "add", network.Bridge, "type", "bridge", "forward_delay", "0"],
                 CommandTimeout
             );
             if (result.ExitCode == 0)
