@@ -77,7 +77,10 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
     public void OnPrimaryStopped(SimNode node, string description)
     {
         CheckCount++;
-        if (_areStopsForbidden || cluster.World.Time.Now > StableFrom)
+
+        // The operator may resume an operation long after the fault that interrupted it.
+        var isStable = cluster.World.Time.Now > StableFrom && cluster.Operations.Last is not { IsRunning: true };
+        if (_areStopsForbidden || isStable)
         {
             cluster.Violations.Add("L3", $"the primary {node} was stopped ({description}) without a fault");
             return;

@@ -41,8 +41,8 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     public bool WasDeposed(SimNode node) =>
         _deposedAt.TryGetValue(node, out var at) && cluster.World.Time.Now <= at + LongestLease;
 
-    /// <summary>Like <see cref="WasDeposed"/>, but false if the leader key has the node's name again.</summary>
-    public bool IsDeposed(SimNode node) => WasDeposed(node) && cluster.Leader != node.Name;
+    /// <summary>Like <see cref="WasDeposed"/>, but false if the node can read its name in the leader key.</summary>
+    public bool IsDeposed(SimNode node) => WasDeposed(node) && !(cluster.Leader == node.Name && CanReadDcs(node));
 
     public void BeginPause() => IsPaused = true;
 
