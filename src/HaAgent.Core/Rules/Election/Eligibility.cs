@@ -292,14 +292,7 @@ internal static class Eligibility
     /// </remarks>
     private static bool HasSteppedDown(NodeView view)
     {
-        if (view.State.Dcs.Loss is not { } loss)
-        {
-            return false;
-        }
-
-        // The last leader may have released the lock without a promotion, while an earlier primary still sends WAL.
-        var hasNewWal = view.Sql() is { IsStreaming: true } && view.State.LastWalChange?.Since > loss.At;
-        if (hasNewWal && !Follows(view, loss.Leader) && view.Settings.Tags.ReplicateFrom.IsNone)
+        if (view.State.Dcs.Loss is not { } loss || MayStreamFromEarlierPrimary(view, loss.Leader))
         {
             return false;
         }
@@ -308,11 +301,18 @@ internal static class Eligibility
         var isDown =
             view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
-        var isStillSendingWal = hasNewWal && Follows(view, loss.Leader);
+        var isStillSendingWal = IsStreamingFrom(view, loss.Leader) && view.State.LastWalChange?.Since > loss.At;
         return loss.Leader == view.Self
             || response is PeerResponse.Answered { InRecovery: true }
             || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);
     }
+
+    /// <summary>The last leader may have released the lock without a promotion, while its predecessor runs.</summary>
+    private static bool MayStreamFromEarlierPrimary(NodeView view, NodeName lastLeader) =>
+        view.State.Server.AppliedConfiguration?.Follow is { } upstream
+        && upstream.Name != lastLeader
+        && view.Sql() is { IsStreaming: true }
+        && view.Settings.Tags.ReplicateFrom.IsNone;
 
     private static bool Follows(NodeView view, NodeName upstream) =>
         view.State.Server.AppliedConfiguration?.Follow?.Name == upstream;

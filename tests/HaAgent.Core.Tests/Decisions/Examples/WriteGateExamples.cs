@@ -230,6 +230,11 @@ internal static class WriteGateExamples
             AfterReleaseByStoppedLeader(walChangedAt: Given.Now + TimeSpan.FromMilliseconds(1))
                 .WithLeaderLost(LockEndCause.Released, leader: "b")
         ),
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
+            "Another replica has just released such a lock, and WAL from the old primary has arrived before that",
+            AfterReleaseByStoppedLeader(walChangedAt: Given.Now).WithLeaderLost(LockEndCause.Released, leader: "c")
+        ),
         Expect<AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,
             "The leader has stopped and released the lock, and no WAL has arrived since",
