@@ -265,7 +265,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
         string[] commands = [];
         try
         {
-            // A negative limit rejects new clients, and keeps the configured value in case this process dies.
+            // A negative limit rejects new clients. If this agent dies, the next one only has to remove the sign.
             await SetAsync(ClientLimit, $"-{limit}");
             await WaitForLoginsAsync(database, cancellationToken);
 

@@ -95,9 +95,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
         var settings = await console.GetSettingsAsync(Token);
         var (isAsked, password) = (new TaskCompletionSource(), new TaskCompletionSource<string>());
-        await using var source = new NpgsqlDataSourceBuilder(
-            $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable"
-        )
+        await using var source = new NpgsqlDataSourceBuilder(GetConnectionString(pooler))
             .UsePasswordProvider(
                 _ => "",
                 async (_, _) =>
@@ -133,9 +131,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     {
         await using var pooler = await StartAsync();
         await pooler.RunAsync("SET max_client_conn = '-100'");
-        await using var source = NpgsqlDataSource.Create(
-            $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable"
-        );
+        await using var source = NpgsqlDataSource.Create(GetConnectionString(pooler));
 
         var rejection = await Assert.ThrowsAsync<PostgresException>(() => source.OpenConnectionAsync(Token).AsTask());
 
@@ -185,6 +181,9 @@ public sealed class PgBouncerConsoleTests : IDisposable
         login["password"] ??= PgBouncerServer.AdminPassword;
         return new PgBouncerConsole(address, UserCredentials.Read(login, "test"), _clock);
     }
+
+    private static string GetConnectionString(PgBouncerServer pooler) =>
+        $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable";
 
     /// <summary>
     /// Scales the console's timeout, so that the tests neither wait for it nor fail on a busy machine.

@@ -15,7 +15,8 @@ internal sealed class DataRemovalChecker(SimCluster cluster)
 
     public const string Removed = "removed";
 
-    /// <summary>The directory is that of the time, because an unmount replaces it.</summary>
+    /// <summary>When each node was last a primary, and its data directory at that time.</summary>
+    /// <remarks>An unmount replaces the node's directory with an empty one, which has no system identifier.</remarks>
     private readonly Dictionary<SimNode, (TimeSpan At, SimDirectory Directory)> _lastSeenAsPrimary = [];
 
     public long CheckCount { get; private set; }

@@ -93,7 +93,8 @@ internal static class EarlyTakeoverPolicy
     /// <summary>Returns the member that has led on a newer timeline than this running primary has, or null.</summary>
     /// <remarks>
     /// A primary that was cut off during a takeover never sees its successor in the leader key if an operator has
-    /// written the old name there in the meantime. An edit of <c>/sync</c> alone starts no timeline.
+    /// written the old name there in the meantime. The timeline is compared so that a manual edit of <c>/sync</c> does
+    /// not fence a healthy primary.
     /// </remarks>
     public static NodeName? FindSuccessor(NodeView view)
     {

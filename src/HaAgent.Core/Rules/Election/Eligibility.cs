@@ -307,7 +307,11 @@ internal static class Eligibility
             || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);
     }
 
-    /// <summary>The last leader may have released the lock without a promotion, while its predecessor runs.</summary>
+    /// <summary>Returns whether this replica streams from another server than the last leader's.</summary>
+    /// <remarks>
+    /// If the last leader released the lock without being promoted, that server may be the previous primary, which is
+    /// still running. A cascading replica is excluded, because it is meant to stream from another standby.
+    /// </remarks>
     private static bool MayStreamFromEarlierPrimary(NodeView view, NodeName lastLeader) =>
         view.State.Server.AppliedConfiguration?.Follow is { } upstream
         && upstream.Name != lastLeader

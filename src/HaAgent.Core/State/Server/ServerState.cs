@@ -281,8 +281,12 @@ public sealed record ServerState
             LastStartFailure = new StartFailure(at, asPrimary, detail),
         };
 
-    /// <summary>Clears all backoffs after failed starts and repairs.</summary>
-    internal ServerState WithoutAnyBackoff() => WithoutStartAndCreationBackoff().WithoutRepairBackoff();
+    /// <summary>Records the start of a requested restart or reinitialization, which clears all backoffs.</summary>
+    internal ServerState WithOperatorProcedure(bool replacesData) =>
+        WithoutStartAndCreationBackoff().WithoutRepairBackoff() with
+        {
+            IsReinitIncomplete = IsReinitIncomplete || replacesData,
+        };
 
     /// <summary>Clears the backoffs for starts and replica creation, for example after a change of leader.</summary>
     internal ServerState WithoutStartAndCreationBackoff() =>
@@ -302,12 +306,6 @@ public sealed record ServerState
             Role = LocalRole.Replica,
             CreationBackoff = default,
             IsReinitIncomplete = false,
-        };
-
-    internal ServerState WithOperatorProcedure(bool replacesData) =>
-        WithoutAnyBackoff() with
-        {
-            IsReinitIncomplete = IsReinitIncomplete || replacesData,
         };
 
     internal ServerState WithFenceStarted() => this with { IsBeingFenced = true, WasFenced = true };
