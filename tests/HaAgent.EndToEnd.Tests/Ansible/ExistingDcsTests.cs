@@ -33,9 +33,9 @@ public sealed class ExistingDcsTests : IAsyncDisposable
 
         await _site["node1"]
             .RunAsync("haagentctl edit-config --force -p lock_timeout=7s -s loop_wait=2; haagentctl pause --wait");
-        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 10MB}");
+        await _site.WriteInventoryAsync([1, 2], Dcs, "haagent_parameters: {work_mem: 1234kB}");
         await _site.RunAsync("deploy");
-        Assert.Equal("10MB", await _site["node2"].QueryAsync("SHOW work_mem"));
+        Assert.Equal("1234kB", await _site["node2"].QueryAsync("SHOW work_mem"));
         await _site["node1"].RunAsync("haagentctl resume --wait");
 
         await _site.WriteInventoryAsync([1, 2], Dcs, FloatingIp);
@@ -43,10 +43,10 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site.RunAsync("deploy");
         var leader = await _site.GetLeaderAsync("node1");
         Assert.True(await leader.HasAddressAsync("10.0.0.100"));
-        Assert.Equal(
-            "4MB|7s",
-            await leader.QueryAsync("SELECT current_setting('work_mem'), current_setting('lock_timeout')")
-        );
+
+        // The deleted parameter returns to the value that is derived from the host. The operator's parameter stays.
+        Assert.NotEqual("1234kB", await leader.QueryAsync("SHOW work_mem"));
+        Assert.Equal("7s", await leader.QueryAsync("SHOW lock_timeout"));
 
         await _site["node2"].RunAsync("haagentctl drain node2 --drain-time 0 --force; systemctl stop haagent");
         await _site.AssertRefusedAsync("deploy", "This member is drained and stopped");
