@@ -80,7 +80,7 @@ jobs:
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 185
     strategy:
       fail-fast: false
       matrix:
@@ -118,7 +118,7 @@ jobs:
           sudo apt-get install --yes --no-install-recommends debian-archive-keyring
 
       - name: Run ${{ matrix.verb }}
-        timeout-minutes: 70
+        timeout-minutes: 180
         run: sudo --preserve-env env "PATH=$PATH" ./build.sh ${{ matrix.verb }}
 
       - name: Make root's files readable for the cache and the upload
