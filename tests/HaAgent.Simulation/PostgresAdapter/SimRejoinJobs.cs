@@ -302,15 +302,18 @@ internal sealed class SimRejoinJobs(
         }
 
         own = local.Lsn.IsKnown ? own.FindBranchAt(local.Lsn) : own;
-        if (own.Parent?.TimelineId != leaderBranch.Parent?.TimelineId || own.StartLsn != leaderBranch.StartLsn)
+
+        // A history file shows where a timeline began, but not where a reverted server continued it.
+        var (ownStart, leaderStart) = (own.TimelineStart, leaderBranch.TimelineStart);
+        if (ownStart.Parent?.TimelineId != leaderStart.Parent?.TimelineId || ownStart.StartLsn != leaderStart.StartLsn)
         {
             return false;
         }
 
         if (
-            own.TimelineStart != leaderBranch.TimelineStart
-            && Directory.OldestLsn <= own.TimelineStart.StartLsn
-            && leaderDirectory.OldestLsn <= leaderBranch.TimelineStart.StartLsn
+            ownStart != leaderStart
+            && Directory.OldestLsn <= ownStart.StartLsn
+            && leaderDirectory.OldestLsn <= leaderStart.StartLsn
         )
         {
             return false;
