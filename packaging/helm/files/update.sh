@@ -99,7 +99,8 @@ repair_and_check() {
   return 1
 }
 
-# The earlier template may also keep a replica from streaming. Its replacement takes no standby from the leader.
+# Replaces the outdated Pods of replicas that are not streaming, because the old Pod template may be the cause. Such a
+# replica confirms no commits, so the primary does not depend on it.
 replace_stalled_replicas() {
   local pod stalled
   [[ -n $(find_leader) ]] || return 0

@@ -13,7 +13,8 @@ internal sealed class UnarchivedCommits(string walDirectory)
     private WalPageReader? _segment;
     private WalRecord? _record;
 
-    /// <summary>Returns the age of that commit; zero if every commit is archived, null if no WAL is readable.</summary>
+    /// <summary>Returns the age of the oldest commit that is not archived.</summary>
+    /// <returns>Zero if every commit is archived; null if no WAL is readable.</returns>
     public TimeSpan? GetAge(DateTimeOffset now) =>
         WalPageReader.FindLast(walDirectory, systemIdentifier: null) is { } last
             ? now - (FindOldest(last) ?? now)

@@ -77,7 +77,7 @@ _haagent_services:
 # What the role has claimed on this host. The fixed values cannot change once the host has data.
 _haagent_record:
   components: "{{ _haagent_components }}"
-  # A component that was turned off leaves its secrets behind.
+  # Also lists the components that have been turned off, so that the removal of the host deletes their secrets too.
   installed: "{{ (_haagent_host.record.installed | default([]) + _haagent_components) | unique | sort }}"
   ports: "{{ _haagent_wanted_ports }}"
   services: "{{ _haagent_services | dict2items | selectattr('value') | map(attribute='key') | list }}"
@@ -132,7 +132,8 @@ _haagent_certificates:
     owner: postgres
     common_name: "{{ _haagent_common_name }}"
     names: "{{ (_haagent_addresses + _haagent_members + haagent_certificate_names + [haagent_floating_ip, 'localhost']) | select | list }}"
-  # PostgreSQL accepts this name only while the host is a member. Behind HAProxy, an address identifies no host.
+  # PostgreSQL accepts this common name only while the host is a member. A rule for the host's address would not work,
+  # because PostgreSQL sees only HAProxy's address.
   - {path: "{{ _haagent_pooler_pem }}", component: pgbouncer, owner: postgres, common_name: "pooler-{{ inventory_hostname }}", names: [pooler.invalid]}
   - {path: /etc/haagent/tls/etcd.pem, component: etcd, owner: etcd, common_name: etcd, names: ["{{ _haagent_host.address }}"]}
   - {path: /etc/haagent/tls/etcd-root.pem, component: etcd, owner: root, common_name: root, names: [root.invalid]}
