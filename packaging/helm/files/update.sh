@@ -14,6 +14,7 @@ readonly start_timeout=180
 
 # The leader of a standby cluster streams, or reads an archive.
 readonly working_leader='(.Role | test("Leader")) and (.State | test("^(running|streaming|in archive recovery)$"))'
+readonly stalled_replica='.Role == "Replica" and (.State == "running" or .State == "in archive recovery")'
 
 die() {
   echo "Error: $*" >&2
@@ -66,18 +67,26 @@ undo_and_fail() {
   die "$*"
 }
 
-# Usage: is_replaced POD
-is_replaced() {
+# Usage: is_ready_with_new_template POD
+is_ready_with_new_template() {
   [[ -z $(list_members ".Member == \"$1\" and .State == \"start failed\"") ]] ||
     undo_and_fail "PostgreSQL does not start in $1. See 'kubectl logs $1'."
   call_api "$pods/$1" 2>/dev/null | jq --exit-status --arg revision "$revision" '
     .metadata.labels["controller-revision-hash"] == $revision
-    and any(.status.conditions[]?; .type == "Ready" and .status == "True")' >/dev/null && is_healthy
+    and any(.status.conditions[]?; .type == "Ready" and .status == "True")' >/dev/null
 }
+
+is_replaced() { is_ready_with_new_template "$1" && is_healthy; }
 
 delete_pod() {
   echo "Replacing $1"
   call_api "$pods/$1" --request DELETE --output /dev/null
+}
+
+# Usage: replace_pod POD CONDITION
+replace_pod() {
+  delete_pod "$1"
+  wait_for "$timeout" "$2" "$1" || undo_and_fail "$1 has not returned. See 'kubectl describe pod $1'."
 }
 
 # If the agent or PostgreSQL does not start in a Pod, the earlier template may be the cause, and must not hold up its
@@ -100,13 +109,13 @@ repair_and_check() {
 }
 
 # Replaces the outdated Pods of replicas that are not streaming, because the old Pod template may be the cause. Such a
-# replica confirms no commits, so the primary does not depend on it.
+# replica confirms no commits, so the primary does not depend on it. It may still serve reads from the archive, so only
+# one is replaced at a time.
 replace_stalled_replicas() {
-  local pod stalled
-  [[ -n $(find_leader) ]] || return 0
-  stalled=$(list_members '.Role == "Replica" and (.State == "running" or .State == "in archive recovery")')
+  local pod
   for pod in $(list_outdated); do
-    ! grep --quiet --line-regexp --fixed-strings "$pod" <<<"$stalled" || delete_pod "$pod"
+    [[ -n $(find_leader) && -n $(list_members ".Member == \"$pod\" and $stalled_replica") ]] || continue
+    replace_pod "$pod" is_ready_with_new_template
   done
 }
 
@@ -124,8 +133,7 @@ replace_pods() {
       wait_for 60 haagentctl switchover --force --reason Helm || undo_and_fail 'The leader could not hand over.'
       continue
     fi
-    delete_pod "${pod:=$outdated}"
-    wait_for "$timeout" is_replaced "$pod" || undo_and_fail "$pod has not returned. See 'kubectl describe pod $pod'."
+    replace_pod "${pod:-$outdated}" is_replaced
   done
 }
 
