@@ -129,3 +129,22 @@ pg1-path=/var/lib/postgresql/data
 {{ $name }}={{ kindIs "string" $value | ternary $value (toJson $value) }}
 {{- end }}
 {{- end }}
+
+{{/* Takes pgBackRest's options. Returns the name, the storage and the path of each repository, as a JSON array. */}}
+{{- define "haagent.repositories" -}}
+{{- $options := . | default dict }}
+{{- $names := regexFindAll "\\brepo[0-9]+" (keys $options | join " ") -1 | uniq }}
+{{- if and $options (not $names) }}
+{{- $names = list "repo1" }}
+{{- end }}
+{{- $repositories := list }}
+{{- range $name := $names }}
+{{- $storage := list }}
+{{- range list "s3-bucket" "gcs-bucket" "azure-container" "host" "sftp-host" }}
+{{- $storage = append $storage (get $options (print $name "-" .)) }}
+{{- end }}
+{{- $path := get $options (print $name "-path") | default "/var/lib/pgbackrest" | clean | trimSuffix "/" | printf "%s/" }}
+{{- $repositories = append $repositories (dict "name" $name "storage" $storage "path" $path) }}
+{{- end }}
+{{- toJson $repositories }}
+{{- end }}

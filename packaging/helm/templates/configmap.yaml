@@ -19,11 +19,6 @@
 {{- fail "dynamicConfig must not contain standby_cluster, because a rollback would promote the cluster and an upgrade would demote it. Set localConfig.bootstrap.dcs.standby_cluster at the installation, and then use haagentctl." }}
 {{- end }}
 {{- $source := deepCopy (.Values.copyFrom.pgbackrest | default dict) }}
-{{- range keys $source .Values.pgbackrest }}
-{{- if and $.Values.copyFrom (regexMatch "^repo[0-9]+-" .) (not (hasPrefix "repo1-" .)) }}
-{{- fail (printf "The option %s names a second repository. With copyFrom, use only repo1, so that the chart can verify that the copy does not write to its source." .) }}
-{{- end }}
-{{- end }}
 {{- if .Values.copyFrom.claimName }}
 {{- $source = merge $source (dict "repo1-path" "/source") }}
 {{- range .Values.extraVolumes }}
@@ -31,15 +26,13 @@
 {{- fail "extraVolumes names the claim of copyFrom. A copy must not write to the repository of its source." }}
 {{- end }}
 {{- end }}
-{{- else if and $source .Values.pgbackrest }}
-{{- $stores := list }}
-{{- $paths := list }}
-{{- range list $source .Values.pgbackrest }}
-{{- $stores = append $stores (pick . "repo1-s3-bucket" "repo1-gcs-bucket" "repo1-azure-container" "repo1-host" "repo1-sftp-host") }}
-{{- $paths = append $paths (get . "repo1-path" | default "/var/lib/pgbackrest" | clean | trimSuffix "/" | printf "%s/") }}
+{{- else }}
+{{- range $own := include "haagent.repositories" .Values.pgbackrest | fromJsonArray }}
+{{- range include "haagent.repositories" $source | fromJsonArray }}
+{{- if and (deepEqual .storage $own.storage) (hasPrefix .path $own.path) }}
+{{- fail (printf "pgbackrest would write to the repository that copyFrom names. Give the copy another %s-path, or no backups." $own.name) }}
 {{- end }}
-{{- if and (deepEqual (first $stores) (last $stores)) (hasPrefix (first $paths) (last $paths)) }}
-{{- fail "pgbackrest would write to the repository that copyFrom names. Give the copy another repo1-path, or no backups." }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- /* Parallel management stops all surplus Pods at once, so the leader would have no member to hand over to. */}}
