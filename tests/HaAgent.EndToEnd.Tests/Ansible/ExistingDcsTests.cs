@@ -45,7 +45,8 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         Assert.True(await leader.HasAddressAsync("10.0.0.100"));
 
         // The deleted parameter returns to the value that is derived from the host. The operator's parameter stays.
-        Assert.NotEqual("1234kB", await leader.QueryAsync("SHOW work_mem"));
+        var tuning = await leader.RunAsync("runuser -u postgres -- haagent --show-tuning /etc/haagent/haagent.yml");
+        Assert.Contains($"work_mem = '{await leader.QueryAsync("SHOW work_mem")}'", tuning.Split('\n'));
         Assert.Equal("7s", await leader.QueryAsync("SHOW lock_timeout"));
 
         await _site["node2"].RunAsync("haagentctl drain node2 --drain-time 0 --force; systemctl stop haagent");
@@ -68,7 +69,8 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
         await _site.AssertUnchangedAsync("deploy");
 
-        await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
+        var output = await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
+        Assert.Contains("No host has a data directory", output, StringComparison.Ordinal);
         await _site["node1"].RunAsync("test -z \"$(ls -A /var/lib/postgresql/demo)\"");
 
         // This run would be refused if the keys of the old cluster were still in ZooKeeper.

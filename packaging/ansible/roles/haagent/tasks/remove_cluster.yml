@@ -69,11 +69,18 @@
   run_once: true
   when: _haagent_has_records | bool
 
+- name: Look for data that remains
+  ansible.builtin.stat:
+    path: "{{ _haagent_leaving_record.fixed.haagent_data_dir | default(_haagent_data_dir) }}"
+  register: _haagent_remaining_data
+
 - name: Show the result # noqa: run-once[task]
   ansible.builtin.debug:
     msg: >-
       {% if not _haagent_has_records | bool %}No host of this inventory has been set up, so nothing was removed.
       {% elif ansible_check_mode %}The checks have passed. Nothing was removed.
       {% else %}The cluster {{ haagent_cluster }} is removed. The packages and the backups remain.
-      {{ 'The data is deleted.' if haagent_delete_data else 'So does the data, in ' ~ _haagent_data_dir ~ '.' }}{% endif %}
+      {% for host in ansible_play_hosts if hostvars[host]._haagent_remaining_data.stat.exists %}{{ host }} still has
+      its data, in {{ hostvars[host]._haagent_remaining_data.stat.path }}.
+      {% else %}No host has a data directory any more.{% endfor %}{% endif %}
   run_once: true
