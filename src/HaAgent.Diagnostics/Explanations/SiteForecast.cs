@@ -16,13 +16,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
         var sites = survey.Cluster.Members.Select(member => member.Site).OfType<string>().ToList();
         return sites is [] || survey.Cluster.LeaderMember is null
             ? []
-            :
-            [
-                .. sites
-                    .Union(survey.Settings.DcsSites.Keys)
-                    .Order(StringComparer.Ordinal)
-                    .Select(site => Predict(survey, site)),
-            ];
+            : [.. sites.Distinct().Order(StringComparer.Ordinal).Select(site => Predict(survey, site))];
     }
 
     /// <remarks>A cluster whose members share one site is not meant to survive its loss.</remarks>
@@ -41,40 +35,27 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
     private static SiteForecast Predict(ClusterSurvey survey, string site)
     {
         var lost = survey.Cluster.Members.RemoveAll(member => member.Site != site);
-        var total = survey.Settings.DcsSites.Values.Sum();
-        var left = total - survey.Settings.DcsSites.GetValueOrDefault(site);
-        var hasQuorum = total == 0 || left > total / 2;
         var (outcome, isTolerated) =
             survey.Cluster.LeaderMember?.Site == site
-                ? PredictElection(survey, site, hasQuorum)
-                : PredictSurvivingLeader(
-                    survey,
-                    site,
-                    hasQuorum || (survey.Settings.IsFailsafeConfigured && lost.IsEmpty)
-                );
-        var sentence = (total, hasQuorum) switch
-        {
-            (0, _) when !isTolerated => outcome, // writes stop with or without a quorum
-            (0, _) => $"{outcome}, provided that the DCS keeps its quorum (haagent.dcs_sites is not set)",
-            (_, true) => $"{outcome}, and the DCS keeps its quorum ({left} of {total} servers)",
-            _ => $"{outcome}, as the DCS loses its quorum ({left} of {total} servers)",
-        };
+                ? PredictElection(survey, site)
+                : PredictSurvivingLeader(survey, site);
+
+        // No DCS reports the sites of its servers.
+        var sentence = isTolerated ? $"{outcome}, provided that the DCS keeps its quorum" : outcome;
         return new(site, [.. lost.Select(member => member.Name.Value)], sentence, isTolerated);
     }
 
-    private static (string, bool) PredictSurvivingLeader(ClusterSurvey survey, string site, bool keepsLock)
+    private static (string, bool) PredictSurvivingLeader(ClusterSurvey survey, string site)
     {
         var (leader, sync) = (survey.Cluster.LeaderMember!, survey.Settings.Sync);
-        return (keepsLock || survey.Settings.Pause, sync.IsOn && !HasStandby(survey, leader.Name, site)) switch
+        if (!sync.IsOn || HasStandby(survey, leader.Name, site))
         {
-            (false, _) => ($"{leader.Name} is demoted without losing commits", false),
-            (_, true) when sync.IsStrict => (
-                $"commits on {leader.Name} block for lack of a synchronous standby",
-                false
-            ),
-            (_, true) => ($"{leader.Name} stays the leader, but commits asynchronously", true),
-            _ => ($"{leader.Name} stays the leader and loses no commit", true),
-        };
+            return ($"{leader.Name} stays the leader and loses no commit", true);
+        }
+
+        return sync.IsStrict
+            ? ($"commits on {leader.Name} block for lack of a synchronous standby", false)
+            : ($"{leader.Name} stays the leader, but commits asynchronously", true);
     }
 
     private static bool HasStandby(ClusterSurvey survey, NodeName primary, string lostSite) =>
@@ -83,7 +64,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             .Where(SyncCandidates.MayBeSynchronous)
             .Any(member => survey.Settings.Sync.AllowsSite(survey.Cluster.FindMember(primary)?.Site, member.Site));
 
-    private static (string, bool) PredictElection(ClusterSurvey survey, string site, bool hasQuorum)
+    private static (string, bool) PredictElection(ClusterSurvey survey, string site)
     {
         var cluster = survey.Cluster;
         var others = cluster.Members.RemoveAll(member => member.Site == site && member.Name != cluster.LeaderName);
@@ -98,7 +79,7 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
             survey.Settings.Sync is { IsOn: true, IsStrict: true }
             && successors.Any(successor => !HasStandby(survey, successor.Name, site));
         var action = blocks ? "takes over but its commits block for lack of a synchronous standby" : "takes over";
-        return hasQuorum && !successors.IsEmpty
+        return !successors.IsEmpty
             ? ($"{string.Join(" or ", successors.Select(successor => successor.Name))} {action}, {loss}", !blocks)
             : ($"{loss}, and no member is promoted", false);
     }

@@ -133,9 +133,6 @@ public sealed record HaSettings
     /// <summary>The IDs of the findings that the operator has silenced.</summary>
     public ImmutableArray<string> SilencedFindings { get; init; } = [];
 
-    /// <summary>The number of voting DCS servers in each site; empty if it is not configured.</summary>
-    public ImmutableDictionary<string, int> DcsSites { get; init; } = [];
-
     /// <summary>Whether <c>switchover-cluster</c> has begun and not finished.</summary>
     public bool HasClusterSwitch { get; init; }
 

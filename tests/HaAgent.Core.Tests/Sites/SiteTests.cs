@@ -97,7 +97,7 @@ public class SiteTests
     }
 
     [Theory]
-    [InlineData("b", "provided that the DCS keeps its quorum (haagent.dcs_sites is not set)")]
+    [InlineData("b", "provided that the DCS keeps its quorum")]
     [InlineData("c", "no member is promoted")]
     public void MentionsUnknownQuorum_OnlyIfWritesDependOnIt(string standby, string expected)
     {
@@ -107,23 +107,15 @@ public class SiteTests
     }
 
     [Theory]
-    [InlineData("b", 1, "b takes over, no acknowledged commit is lost, and the DCS keeps its quorum (2 of 3")]
-    [InlineData("c", 1, "acknowledged commits can be lost, and no member is promoted")]
-    [InlineData("b", 2, "no member is promoted, as the DCS loses its quorum (2 of 4")]
-    public void PredictsLossOfLeadersSite(string standby, int dcsServers, string expected)
+    [InlineData("b", "b takes over, no acknowledged commit is lost")]
+    [InlineData("c", "acknowledged commits can be lost, and no member is promoted")]
+    public void PredictsLossOfLeadersSite(string standby, string expected)
     {
-        var given = Given
-            .WithSites(Given.Primary().WithSyncStandbys(0, standby))
-            .WithSettings(settings =>
-                settings with
-                {
-                    DcsSites = [new("east", dcsServers), new("west", 1), new("north", 1)],
-                }
-            );
+        var given = Given.WithSites(Given.Primary().WithSyncStandbys(0, standby));
 
         var sites = ClusterExplainer.Explain(SurveyBuilder.Healthy(given)).Sites;
 
         Assert.Contains(expected, sites[0].Outcome, StringComparison.Ordinal);
-        Assert.Equal([true, true], sites.Skip(1).Select(site => site.IsTolerated));
+        Assert.Equal([true], sites.Skip(1).Select(site => site.IsTolerated));
     }
 }
