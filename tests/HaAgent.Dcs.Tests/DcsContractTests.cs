@@ -290,9 +290,12 @@ public abstract class DcsContractTests
             var version = (await ReadFreshAsync(a)).Sync.Version;
             Assert.Equal(
                 WriteOutcome.Conflict,
-                await a.DeleteAsync(DcsRecord.Sync, new(version.ToNumber() + 1), Deadline, Cancellation)
+                await a.WriteAsync(DcsRecord.Sync, value: null, new(version.ToNumber() + 1), Deadline, Cancellation)
             );
-            Assert.Equal(WriteOutcome.Written, await a.DeleteAsync(DcsRecord.Sync, version, Deadline, Cancellation));
+            Assert.Equal(
+                WriteOutcome.Written,
+                await a.WriteAsync(DcsRecord.Sync, value: null, version, Deadline, Cancellation)
+            );
             Assert.False((await ReadFreshAsync(a)).Sync.IsActive);
         });
 

@@ -87,14 +87,6 @@ internal abstract class CachingDcs : IAsyncDisposable
         CancellationToken cancellationToken
     );
 
-    /// <inheritdoc cref="IDcs.DeleteAsync"/>
-    public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => WriteAsync(record, value: null, expected, deadline, cancellationToken);
-
     /// <inheritdoc cref="IDcs.Configure"/>
     public virtual void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
     {

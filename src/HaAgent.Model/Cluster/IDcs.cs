@@ -36,14 +36,6 @@ public interface IDcs : IDcsLock, IDcsMembership, IDcsRecords
         CancellationToken cancellationToken
     );
 
-    /// <summary>Deletes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
-    Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    );
-
     /// <summary>
     /// Applies new timing settings. After a change of <c>ttl</c>, the next renewal grants a new lease.
     /// </summary>

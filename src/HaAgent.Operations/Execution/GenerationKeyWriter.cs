@@ -51,11 +51,7 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
         var undoesPartialCommit = operation.IsRollingBack && !operation.IsCommitted;
         foreach (var (record, value, version) in GetChanges(cluster, operation, keys))
         {
-            var outcome = await (
-                value is null
-                    ? dcs.DeleteAsync(record, version, Deadline, cancellationToken)
-                    : dcs.WriteAsync(record, value, version, Deadline, cancellationToken)
-            );
+            var outcome = await dcs.WriteAsync(record, value, version, Deadline, cancellationToken);
             if (outcome == WriteOutcome.Denied && !(undoesPartialCommit && IsIntact(record, Read(cluster), keys)))
             {
                 throw new StepFailedException(

@@ -142,7 +142,14 @@ internal sealed partial class HostMonitor(
 
     private async Task DeleteChallengeAsync(DcsVersion challenge)
     {
-        var outcome = await dcs.DeleteAsync(DcsRecord.Challenge, challenge, Now + DcsTimeout, CancellationToken.None);
+        var deadline = Now + DcsTimeout;
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.Challenge,
+            value: null,
+            challenge,
+            deadline,
+            CancellationToken.None
+        );
         if (outcome != WriteOutcome.Written)
         {
             // Back off, because the end of this task starts a cycle, which would try again.

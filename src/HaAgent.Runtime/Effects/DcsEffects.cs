@@ -202,7 +202,7 @@ internal sealed class DcsEffects(
         dcs.WriteAsync(record, value, expected, GetDeadline(view), CancellationToken.None);
 
     private Task<WriteOutcome> DeleteAsync(NodeView view, DcsRecord record, DcsVersion? expected) =>
-        dcs.DeleteAsync(record, expected, GetDeadline(view), CancellationToken.None);
+        dcs.WriteAsync(record, value: null, expected, GetDeadline(view), CancellationToken.None);
 
     private Task<WriteOutcome> CreateInitializeAsync(NodeView view, string value) =>
         dcs.CreateAsync(DcsRecord.Initialize, value, GetDeadline(view), CancellationToken.None);

@@ -81,13 +81,6 @@ internal sealed class RefusingDcs(bool isUnavailable) : IDcs
         return CompleteWrite();
     }
 
-    public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => CompleteWrite();
-
     public Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,

@@ -171,13 +171,6 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
         CancellationToken cancellationToken
     ) => WriteAsync(() => { }, deadline);
 
-    public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => WriteAsync(() => { }, deadline);
-
     public Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,

@@ -60,8 +60,13 @@ public sealed class EtcdLoginTests : IAsyncLifetime
             ),
             ("renew again", async () => (await _agent.RenewAsync()).Outcome == LeaseOutcome.Held),
             ("delete", async () =>
-                await _agent.Dcs.DeleteAsync(DcsRecord.Initialize, null, _agent.Deadline, EtcdTestAgent.Cancellation)
-                == WriteOutcome.Written
+                await _agent.Dcs.WriteAsync(
+                    DcsRecord.Initialize,
+                    value: null,
+                    null,
+                    _agent.Deadline,
+                    EtcdTestAgent.Cancellation
+                ) == WriteOutcome.Written
             ),
             ("release", async () => await _agent.ReleaseAsync() == WriteOutcome.Written),
         ];

@@ -80,16 +80,6 @@ internal sealed class ObservedDcs(IDcs inner, NodeName self, Action<string, bool
             inner.WriteAsync(record, value, expected, deadline, cancellationToken)
         );
 
-    public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) =>
-        WriteAsync(DcsKeys.GetName(record), isDelete: true, () =>
-            inner.DeleteAsync(record, expected, deadline, cancellationToken)
-        );
-
     public Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,

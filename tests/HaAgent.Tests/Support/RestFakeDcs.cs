@@ -136,13 +136,6 @@ internal sealed class RestFakeDcs : IDcs
         CancellationToken cancellationToken
     ) => throw Unexpected();
 
-    public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record,
-        DcsVersion? expected,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => throw Unexpected();
-
     public Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,

@@ -63,15 +63,8 @@ internal sealed class PoolerPauseKey(PoolerContext context)
                 return WriteOutcome.Written;
             }
 
-            outcome = next is { Poolers.IsEmpty: false }
-                ? await dcs.WriteAsync(
-                    DcsRecord.PoolerPause,
-                    PoolerPauseRecord.Write(next),
-                    version,
-                    deadline,
-                    cancellationToken
-                )
-                : await dcs.DeleteAsync(DcsRecord.PoolerPause, version, deadline, cancellationToken);
+            var json = next is { Poolers.IsEmpty: false } ? PoolerPauseRecord.Write(next) : null;
+            outcome = await dcs.WriteAsync(DcsRecord.PoolerPause, json, version, deadline, cancellationToken);
         }
 
         return outcome;
