@@ -3,7 +3,10 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Caching;
 
-/// <summary>The part of an agent's DCS that all backends share: a cache of the keys, kept current by a watch.</summary>
+/// <summary>
+/// The part of an agent's DCS that all backends share: a cache of the keys, kept current by a watch, and the calls to
+/// the leader lock.
+/// </summary>
 internal abstract class CachingDcs : IAsyncDisposable
 {
     private readonly DcsConnection _connection;
@@ -42,6 +45,8 @@ internal abstract class CachingDcs : IAsyncDisposable
 
     protected MemberNameOwnership Ownership { get; }
 
+    protected abstract ILeaderLock LeaderLock { get; }
+
     protected abstract DcsFailure WatchFailure { get; }
 
     public void InheritLeases(IEnumerable<LeaseId> leases) => Ownership.InheritLeases(leases);
@@ -68,6 +73,29 @@ internal abstract class CachingDcs : IAsyncDisposable
             }
         }
     }
+
+    /// <inheritdoc cref="IDcsLock.AcquireAsync"/>
+    public Task<LeaseResult> AcquireAsync(
+        DcsVersion? syncVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => CompleteLockRequestAsync(LeaderLock.AcquireAsync(syncVersion, new(deadline, cancellationToken)));
+
+    /// <inheritdoc cref="IDcsLock.ForceAcquireAsync"/>
+    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+        CompleteLockRequestAsync(LeaderLock.ForceAcquireAsync(new(deadline, cancellationToken)));
+
+    /// <inheritdoc cref="IDcsLock.RenewAsync"/>
+    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
+        CompleteLockRequestAsync(LeaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken)));
+
+    /// <inheritdoc cref="IDcsLock.ReclaimAsync"/>
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
+        CompleteLockRequestAsync(LeaderLock.ReclaimAsync(expected, new(deadline, cancellationToken)));
+
+    /// <inheritdoc cref="IDcsLock.ReleaseAsync"/>
+    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
+        CompleteLockRequestAsync(LeaderLock.ReleaseAsync(new(deadline, cancellationToken)));
 
     /// <inheritdoc cref="IDcs.CreateAsync"/>
     public virtual Task<WriteOutcome> CreateAsync(
@@ -110,6 +138,9 @@ internal abstract class CachingDcs : IAsyncDisposable
 
         _connection.Dispose();
     }
+
+    /// <summary>Lets a backend act on the end of each request for the leader lock.</summary>
+    protected virtual Task<T> CompleteLockRequestAsync<T>(Task<T> lockRequest) => lockRequest;
 
     /// <summary>Makes the watch check whether a read is due.</summary>
     protected virtual void WakeWatch() => _connection.Freshness.Signal();

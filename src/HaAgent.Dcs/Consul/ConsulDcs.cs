@@ -56,7 +56,7 @@ internal sealed class ConsulDcs : CachingDcs, IAgentDcs
             ? new ConfigurationException($"{ConsulOptions.SectionName}: {error}.")
             : null;
 
-    public IJoinCheck? JoinCheck => null;
+    protected override ILeaderLock LeaderLock => _leaderLock;
 
     protected override DcsFailure WatchFailure => _connection.LastError?.Failure ?? DcsFailure.TimedOut;
 
@@ -93,24 +93,6 @@ internal sealed class ConsulDcs : CachingDcs, IAgentDcs
 
     public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
         _otherSessions.IsBeingRenewedAsync(lease, new(deadline, cancellationToken));
-
-    public Task<LeaseResult> AcquireAsync(
-        DcsVersion? syncVersion,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));
-
-    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken));
-
-    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReleaseAsync(new(deadline, cancellationToken));
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
     {

@@ -29,7 +29,7 @@ public interface IAgentDcs : IDcs, INameConflictDcs
     DelayHistogram RoundTrips { get; }
 
     /// <summary>The check that must pass before this node joins the cluster; null if the backend needs none.</summary>
-    IJoinCheck? JoinCheck { get; }
+    IJoinCheck? JoinCheck => null;
 
     /// <summary>Checks that this client may read the keys and write the leader key. Changes nothing.</summary>
     /// <returns>The error message, or null if the client has that access.</returns>
@@ -40,7 +40,7 @@ public interface IAgentDcs : IDcs, INameConflictDcs
     /// Returns the member's current state, or null if clients must not find the member. It is called on any thread.
     /// </param>
     /// <returns>Null if the DCS has no service discovery. The caller disposes the result before this object.</returns>
-    IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe);
+    IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
     /// <summary>Applies those settings of a reloaded configuration that can change at run time.</summary>
     /// <param name="reloaded">It is ignored if it is another kind of DCS, because that requires a restart.</param>

@@ -72,6 +72,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
     public ConfigurationException? LoginError => _connection.Login.Error;
 
+    protected override ILeaderLock LeaderLock => _leaderLock;
+
     protected override DcsFailure WatchFailure => _watch.LastFailure;
 
     public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
@@ -153,29 +155,11 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
             );
     }
 
-    public Task<LeaseResult> AcquireAsync(
-        DcsVersion? syncVersion,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
-
     public Task<bool> RefreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _hedgedRefresh.RunAsync(new(deadline, cancellationToken));
 
     public Task<LeaseResult> TakeOverAsync(ClusterState basis, Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.TakeOverAsync(basis, new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));
-
-    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken));
-
-    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReleaseAsync(new(deadline, cancellationToken));
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
     {
@@ -261,8 +245,6 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         _connection.Freshness.Timing = new CacheTiming(ttl, loopWait, retryTimeout);
         _connection.Freshness.Signal(); // The new settings may make a read due.
     }
-
-    public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken) =>
         reloaded is EtcdBackend etcd ? ReloadOptionsAsync(etcd.Options, cancellationToken) : Task.CompletedTask;

@@ -45,6 +45,8 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
     public IJoinCheck JoinCheck => _joinCheck;
 
+    protected override ILeaderLock LeaderLock => _leaderLock;
+
     protected override DcsFailure WatchFailure => Connection.LastError?.Failure ?? DcsFailure.TimedOut;
 
     private ApiConnection Connection => _store.Connection;
@@ -54,8 +56,6 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
     public Task<string?> FindAccessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         _joinCheck.FindProblemAsync(new(Connection.Now + timeout, cancellationToken));
-
-    public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken)
     {
@@ -70,29 +70,11 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
     public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
-    public Task<LeaseResult> AcquireAsync(
-        DcsVersion? syncVersion,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => ThenUpdateLabelsAsync(_leaderLock.AcquireAsync(syncVersion, new(deadline, cancellationToken)));
-
     public async Task<bool> RefreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         await ReadFreshAsync(deadline, cancellationToken) is DcsReading.Available;
 
     public Task<LeaseResult> TakeOverAsync(ClusterState basis, Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.TakeOverAsync(basis, new(deadline, cancellationToken)));
-
-    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.ForceAcquireAsync(new(deadline, cancellationToken)));
-
-    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken)));
-
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken)));
-
-    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        ThenUpdateLabelsAsync(_leaderLock.ReleaseAsync(new(deadline, cancellationToken)));
+        CompleteLockRequestAsync(_leaderLock.TakeOverAsync(basis, new(deadline, cancellationToken)));
 
     public Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken) =>
         IsNameUnverified
@@ -121,7 +103,8 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
             new(deadline, cancellationToken)
         );
 
-    private async Task<T> ThenUpdateLabelsAsync<T>(Task<T> lockRequest)
+    /// <summary>Updates the labels of the Pod, which depend on whether it holds the lock.</summary>
+    protected override async Task<T> CompleteLockRequestAsync<T>(Task<T> lockRequest)
     {
         var result = await lockRequest;
         _pod.StartLabelUpdate();

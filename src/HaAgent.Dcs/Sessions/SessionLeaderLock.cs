@@ -20,7 +20,7 @@ internal abstract class SessionLeaderLock(
     ListingCache cache,
     MemberNameOwnership ownership,
     TimeProvider clock
-)
+) : ILeaderLock
 {
     private static readonly LeaseResult Free = LeaseResult.NotHeld("the leader key does not exist") with
     {
@@ -48,7 +48,7 @@ internal abstract class SessionLeaderLock(
 
     protected bool IsNameUnverified => ownership.IsNameUnverified;
 
-    public Task<LeaseResult> AcquireAsync(DcsCall call)
+    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, DcsCall call)
     {
         var decidedOn = cache.ConfirmedAt is null ? null : cache.Current;
         return StartTenureAsync(call, (listing, sessionId) =>
@@ -83,6 +83,8 @@ internal abstract class SessionLeaderLock(
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>
         TakeAsync(rewritesKey: false, call, (listing, sessionId) => CheckRenewal(listing, sessionId, mayCreate));
+
+    public abstract Task<WriteOutcome> ReleaseAsync(DcsCall call);
 
     /// <param name="rewritesKey">Whether the leader key is written even if this session has locked it already.</param>
     protected abstract Task<LeaseResult> TakeAsync(bool rewritesKey, DcsCall call, Precondition precondition);

@@ -49,7 +49,7 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
             ? new($"zookeeper: {error.Message}.")
             : null;
 
-    public IJoinCheck? JoinCheck => null;
+    protected override ILeaderLock LeaderLock => _leaderLock;
 
     protected override DcsFailure WatchFailure => _connection.LastError?.Failure ?? DcsFailure.TimedOut;
 
@@ -60,8 +60,6 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
         await _nodes.FindAccessErrorAsync(new(_connection.Now + timeout, cancellationToken)) is { } error
             ? $"zookeeper: the cluster's keys are not accessible: {error.Message}"
             : null;
-
-    public IServiceRegistry? StartServiceRegistry(Func<ServiceInstance?> describe) => null;
 
     public Task ReloadAsync(IDcsBackend reloaded, CancellationToken cancellationToken)
     {
@@ -89,24 +87,6 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
                 && (await _nodes.RefreshAsync(channel)).Entries.Values.Any(node => node.Key.Lease == lease);
         }
     }
-
-    public Task<LeaseResult> AcquireAsync(
-        DcsVersion? syncVersion,
-        Instant deadline,
-        CancellationToken cancellationToken
-    ) => _leaderLock.AcquireAsync(new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ForceAcquireAsync(new(deadline, cancellationToken));
-
-    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.RenewAsync(mayCreate, new(deadline, cancellationToken));
-
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReclaimAsync(expected, new(deadline, cancellationToken));
-
-    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.ReleaseAsync(new(deadline, cancellationToken));
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
     {

@@ -22,7 +22,7 @@ internal sealed class ConsulLeaderLock(
     /// <summary>
     /// Deletes the leader key if it has this node's name and cannot belong to another agent with the same name.
     /// </summary>
-    public async Task<WriteOutcome> ReleaseAsync(DcsCall call)
+    public override async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         HeldKey = null;
         using var ownWrite = keys.Cache.Keys.BeginOwnWrite(DcsKeys.Leader, value: null);

@@ -31,7 +31,7 @@ internal sealed class EtcdLeaderLock(
     KeyCacheRefresher refresher,
     EtcdOptions options,
     MemberNameOwnership ownership
-)
+) : ILeaderLock
 {
     /// <summary>Before the lock is acquired, the lease is renewed if its last renewal is older than this.</summary>
     private static readonly TimeSpan MaxRenewalAge = TimeSpan.FromSeconds(1);
@@ -53,7 +53,7 @@ internal sealed class EtcdLeaderLock(
     /// </summary>
     public LeaderTenure? Tenure => _tenure;
 
-    public Task<LeaseResult> AcquireAsync(DcsCall call)
+    public Task<LeaseResult> AcquireAsync(DcsVersion? syncVersion, DcsCall call)
     {
         var (status, failsafe) = (GetCachedRevision(DcsRecord.Status), GetCachedRevision(DcsRecord.Failsafe));
         return StartTenureAsync(id => EtcdRequests.Acquire(_keys.LeaderPath, _self.Value, id, status, failsafe), call);
@@ -68,7 +68,7 @@ internal sealed class EtcdLeaderLock(
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) =>
         StartTenureAsync(id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, lease: id), call);
 
-    public Task<LeaseResult> ReclaimAsync(DcsVersion expectedVersion, DcsCall call)
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, DcsCall call)
     {
         var cached = _cache.Find(DcsKeys.Leader);
         if (ownership.IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
@@ -78,10 +78,7 @@ internal sealed class EtcdLeaderLock(
             );
         }
 
-        return StartTenureAsync(
-            id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, expectedVersion.ToNumber(), id),
-            call
-        );
+        return StartTenureAsync(id => EtcdRequests.Write(_keys.LeaderPath, _self.Value, expected.ToNumber(), id), call);
     }
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, DcsCall call) =>

@@ -16,7 +16,7 @@ namespace HaAgent.Dcs.Kubernetes.Membership;
 /// the version in that snapshot. Each <c>Check</c> method returns a refusal, or null. See
 /// docs/adr/0072-kubernetes-backend.md.
 /// </remarks>
-internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnership ownership)
+internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnership ownership) : ILeaderLock
 {
     /// <summary>
     /// On the <c>sync</c> object, the version of the leader object that a candidate means to replace.

@@ -20,7 +20,7 @@ internal sealed class ZooKeeperLeaderLock(
     MemberNameOwnership ownership
 ) : SessionLeaderLock(connection.Options.Self, nodes.Cache, ownership, connection.Clock)
 {
-    public async Task<WriteOutcome> ReleaseAsync(DcsCall call)
+    public override async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         HeldKey = null;
         using var ownWrite = nodes.Cache.Keys.BeginOwnWrite(DcsKeys.Leader, value: null);
