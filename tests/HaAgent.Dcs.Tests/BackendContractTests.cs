@@ -51,7 +51,7 @@ public abstract class BackendContractTests : DcsContractTests
             await using var neighbor = OpenForOperator(otherScope);
             await WriteConfigAsync(neighbor, "{}");
 
-            var listing = await CreateBackend(Scope, "a").ListClustersAsync(Clock, Deadline, Cancellation);
+            var listing = await neighbor.ListClustersAsync(Deadline, Cancellation);
 
             Assert.Equal(
                 [(Scope, "leader", true), (otherScope, "", false)],

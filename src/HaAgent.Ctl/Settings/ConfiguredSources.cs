@@ -43,7 +43,8 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
     {
         var backend = CreateBackend(settings, scope: "any");
         await backend.ResolveHostsAsync(cancellationToken);
-        return await backend.ListClustersAsync(clock, Instant.Now(clock) + TimeSpan.FromSeconds(10), cancellationToken);
+        await using var dcs = backend.OpenForOperator(clock);
+        return await dcs.ListClustersAsync(Instant.Now(clock) + TimeSpan.FromSeconds(10), cancellationToken);
     }
 
     private static IDcsBackend CreateBackend(CtlSettings settings, string scope)

@@ -15,6 +15,6 @@ internal interface ICtlSources
     /// <exception cref="ConfigurationException">No supported DCS is configured.</exception>
     ClusterDcs OpenDcs(CtlSettings settings, string scope, CancellationToken cancellationToken);
 
-    /// <inheritdoc cref="IDcsBackend.ListClustersAsync"/>
+    /// <inheritdoc cref="IOperatorDcs.ListClustersAsync"/>
     Task<NamespaceListing> ListClustersAsync(CtlSettings settings, CancellationToken cancellationToken);
 }

@@ -1,15 +1,10 @@
 using HaAgent.Dcs.Caching;
-using HaAgent.Dcs.Consul.Client;
-using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Validation;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Records;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Consul;
 
@@ -29,17 +24,6 @@ internal sealed class ConsulBackend(ConsulOptions options) : IDcsBackend
         HostResolver.Shared.PrepareAsync(options.Address, cancellationToken);
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new ConsulOperatorDcs(options, clock);
-
-    public async Task<NamespaceListing> ListClustersAsync(
-        TimeProvider clock,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
-    {
-        using var connection = new ConsulConnection(options, CacheTiming.Default, clock, NullLogger.Instance);
-        var keys = await new ConsulKeyStore(connection).ListNamespaceAsync(new(deadline, cancellationToken));
-        return keys.HasFailed ? new NamespaceListing([], keys.Error.Message) : NamespaceParser.Parse(keys.Value);
-    }
 
     public Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
         ConsulServerCheck.RunAsync(options, clock, cancellationToken);

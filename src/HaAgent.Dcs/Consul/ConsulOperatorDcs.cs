@@ -56,6 +56,12 @@ internal sealed class ConsulOperatorDcs : IOperatorDcs
         };
     }
 
+    public async Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        var keys = await _keys.ListNamespaceAsync(new(deadline, cancellationToken));
+        return keys.HasFailed ? new NamespaceListing([], keys.Error.Message) : NamespaceParser.Parse(keys.Value);
+    }
+
     public ValueTask DisposeAsync()
     {
         _connection.Dispose();

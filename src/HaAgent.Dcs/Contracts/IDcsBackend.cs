@@ -1,5 +1,4 @@
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Contracts;
@@ -23,12 +22,6 @@ public interface IDcsBackend
 
     /// <summary>Creates a connection for <c>haagentctl</c>. It has no lease and does no background work.</summary>
     IOperatorDcs OpenForOperator(TimeProvider clock);
-
-    /// <summary>
-    /// Reads all clusters in this cluster's namespace, on a connection of its own.
-    /// Failures are returned, not thrown.
-    /// </summary>
-    Task<NamespaceListing> ListClustersAsync(TimeProvider clock, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Checks the settings against the servers, for <c>--validate-config</c>. Changes nothing.</summary>
     Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken);

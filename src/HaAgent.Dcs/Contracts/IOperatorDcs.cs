@@ -18,6 +18,9 @@ public interface IOperatorDcs : IDcsRecords
     /// <summary>Determines the state of each server. Changes nothing, and returns within about six seconds.</summary>
     Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken);
 
+    /// <summary>Reads all clusters in this cluster's namespace. Failures are returned, not thrown.</summary>
+    Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken);
+
     /// <summary>Deletes all keys of the cluster, and none of a cluster whose name begins with the same text.</summary>
     Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken);
 }

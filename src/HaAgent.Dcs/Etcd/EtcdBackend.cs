@@ -1,13 +1,9 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Options;
-using HaAgent.Dcs.Records;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Etcd;
 
@@ -27,19 +23,6 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
         Task.WhenAll(options.Endpoints.Select(url => HostResolver.Shared.PrepareAsync(url, cancellationToken)));
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new EtcdOperatorDcs(options, clock);
-
-    public async Task<NamespaceListing> ListClustersAsync(
-        TimeProvider clock,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
-    {
-        using var connection = new EtcdConnection(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
-        var client = new EtcdClient(options, connection);
-        return await client.ListNamespaceAsync(new(deadline, cancellationToken)) is { } keys
-            ? NamespaceParser.Parse(keys)
-            : new NamespaceListing([], connection.LastFailure);
-    }
 
     public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
         new(await EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken));

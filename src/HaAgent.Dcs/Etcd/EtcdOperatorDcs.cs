@@ -3,6 +3,7 @@ using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -38,6 +39,11 @@ internal sealed class EtcdOperatorDcs(EtcdOptions options, TimeProvider clock) :
 
     public Task<WriteOutcome> DeleteClusterAsync(Instant deadline, CancellationToken cancellationToken) =>
         Client.DeleteClusterAsync(new(deadline, cancellationToken));
+
+    public async Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken) =>
+        await Client.ListNamespaceAsync(new(deadline, cancellationToken)) is { } keys
+            ? NamespaceParser.Parse(keys)
+            : new NamespaceListing([], LastFailure);
 
     public ValueTask DisposeAsync()
     {

@@ -4,6 +4,7 @@ using HaAgent.Dcs.Kubernetes.Client;
 using HaAgent.Dcs.Kubernetes.Options;
 using HaAgent.Dcs.Kubernetes.State;
 using HaAgent.Dcs.Kubernetes.Storage;
+using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
@@ -73,6 +74,43 @@ internal sealed class KubernetesOperatorDcs(ObjectStore store) : IOperatorDcs
             },
             call
         );
+    }
+
+    public async Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        var options = store.Options;
+        try
+        {
+            var (objects, pods) = (
+                await ListByScopeAsync(options.Resource),
+                await ListByScopeAsync(ObjectSnapshot.PodResource)
+            );
+            var clusters =
+                from cluster in objects.OrderBy(cluster => cluster.Key, StringComparer.Ordinal)
+                let withObjects = Add(new(options) { Scope = cluster.Key }, options.Resource, cluster)
+                let snapshot = Add(withObjects, ObjectSnapshot.PodResource, pods[cluster.Key])
+                select new NamespaceCluster(cluster.Key, ClusterStateParser.Parse(snapshot.Keys));
+            return new([.. clusters]);
+        }
+        catch (ApiException e)
+        {
+            return new([], e.Message);
+        }
+
+        ObjectSnapshot Add(ObjectSnapshot snapshot, string resource, IEnumerable<ApiObject> items)
+        {
+            var set = ObjectSet.Empty.WithList(new(new(), [.. items]), ObjectSet.Empty, Connection.Now);
+            return snapshot.Observe(resource, set, Connection.Now, Connection.Timing.Ttl, LeaseId.None);
+        }
+
+        async Task<ILookup<string, ApiObject>> ListByScopeAsync(string resource)
+        {
+            var selector =
+                $"{options.ScopeLabel},{KubernetesOptions.FormatSelector(options.Labels.Remove(options.ScopeLabel))}";
+            var path = Connection.GetListPath(resource, selector.TrimEnd(','));
+            var list = await Connection.GetAsync(path, ApiJson.Default.ObjectList, new(deadline, cancellationToken));
+            return list.Items.ToLookup(item => item.Labels[options.ScopeLabel]);
+        }
     }
 
     public ValueTask DisposeAsync()

@@ -3,7 +3,6 @@ using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.ZooKeeper.Client;
 using HaAgent.Dcs.ZooKeeper.Options;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
 
@@ -28,16 +27,6 @@ internal sealed class ZooKeeperBackend(ZooKeeperOptions options) : IDcsBackend
         Task.WhenAll(options.Servers.Select(server => HostResolver.Shared.PrepareAsync(server, cancellationToken)));
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new ZooKeeperOperatorDcs(options, clock);
-
-    public async Task<NamespaceListing> ListClustersAsync(
-        TimeProvider clock,
-        Instant deadline,
-        CancellationToken cancellationToken
-    )
-    {
-        await using var dcs = new ZooKeeperOperatorDcs(options, clock);
-        return await dcs.ListClustersAsync(new(deadline, cancellationToken));
-    }
 
     public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken)
     {

@@ -74,8 +74,9 @@ internal sealed class ZooKeeperOperatorDcs : IOperatorDcs
         };
     }
 
-    public Task<NamespaceListing> ListClustersAsync(DcsCall call)
+    public Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken)
     {
+        var call = new DcsCall(deadline, cancellationToken);
         var prefix = _connection.Options.Keys.NamespacePrefix;
         return _connection.RetryAsync(call, ListAsync, error => new NamespaceListing([], error.Message));
 

@@ -109,6 +109,9 @@ internal sealed class FakeClusterDcs : IOperatorDcs
 
     public Task<DcsSurvey> SurveyAsync(CancellationToken cancellationToken) => Task.FromResult(Survey);
 
+    public Task<NamespaceListing> ListClustersAsync(Instant deadline, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("This DCS has only one cluster.");
+
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private Task<WriteOutcome> StoreAsync(string key, string? value)

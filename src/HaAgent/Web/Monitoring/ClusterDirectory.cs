@@ -38,7 +38,8 @@ internal sealed class ClusterDirectory(IDcsBackend backend, TimeProvider clock)
 
     private async Task<DirectoryListing> ReadAsync(Instant deadline, CancellationToken stoppingToken)
     {
-        var (clusters, error) = await Backend.ListClustersAsync(clock, deadline, stoppingToken);
+        await using var dcs = Backend.OpenForOperator(clock);
+        var (clusters, error) = await dcs.ListClustersAsync(deadline, stoppingToken);
         var entries =
             from cluster in clusters
             let members = cluster.State.Members.Select(member => member.Name.Value).Order(StringComparer.Ordinal)
