@@ -12,29 +12,14 @@ namespace HaAgent.Dcs.Records;
 /// Parses all keys of a cluster into a <see cref="ClusterState"/>. Unknown keys and fields are ignored.
 /// </summary>
 /// <remarks>The parser never throws. Each invalid key is listed in <see cref="ClusterState.Unreadable"/>.</remarks>
-public static class ClusterStateParser
+internal static class ClusterStateParser
 {
-    /// <summary>Parses the keys without a previous state.</summary>
-    /// <param name="keys">The keys, with names relative to the cluster's prefix, such as <c>members/n0</c>.</param>
-    public static ClusterState Parse(
-        IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys
-    ) =>
-        Parse(
-            keys.Select(key => new StoredKey(
-                key.Key,
-                key.Value,
-                key.ModRevision,
-                key.CreateRevision,
-                LeaseId.FromNumber(key.Lease)
-            ))
-        );
-
     /// <summary>Parses the keys.</summary>
     /// <param name="previous">
     /// The previous result, or null. It supplies the last valid value for some unreadable keys, and unchanged member
     /// keys are taken from it without being parsed again. The cause of a missing leader key is derived from it too.
     /// </param>
-    internal static ClusterState Parse(
+    public static ClusterState Parse(
         IEnumerable<StoredKey> keys,
         ClusterState? previous = null,
         ulong clusterId = 0,

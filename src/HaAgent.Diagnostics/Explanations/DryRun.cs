@@ -51,7 +51,7 @@ public sealed class DryRun
 
     private ClusterState ClusterWithRequest => _survey.Cluster with { Failover = _key };
 
-    /// <summary>Like <see cref="Evaluate"/>, but also observes replay and the poolers for some seconds.</summary>
+    /// <summary>Predicts the result of a request, and observes replay and the poolers for some seconds.</summary>
     /// <param name="surveyAgain">Polls the members again.</param>
     /// <param name="askLeader">Sends <c>POST /blockers</c> to the given member. Returns null on failure.</param>
     public static async Task<DryRunResult> RunAsync(
@@ -83,13 +83,9 @@ public sealed class DryRun
         }
     }
 
-    /// <summary>Predicts the result of a request from one survey. This is a pure function.</summary>
     /// <param name="request">A switchover or a failover. A scheduled request is checked as if it were due.</param>
     /// <exception cref="ArgumentException">The request is of another type.</exception>
-    internal static DryRunResult Evaluate(ClusterSurvey survey, OperatorRequest request) =>
-        Create(survey, request).Run();
-
-    private static DryRun Create(ClusterSurvey survey, OperatorRequest request) =>
+    internal static DryRun Create(ClusterSurvey survey, OperatorRequest request) =>
         request switch
         {
             OperatorRequest.Switchover switchover => new DryRun(
@@ -109,7 +105,8 @@ public sealed class DryRun
             _ => throw new ArgumentException("The request is neither a switchover nor a failover.", nameof(request)),
         };
 
-    private DryRunResult Run()
+    /// <summary>Predicts the result from the survey, without any request. Call it only once.</summary>
+    internal DryRunResult Run()
     {
         var isAccepted = CheckLeader() && CheckAdmission() && (!IsHandover || CheckHandover());
         var successors = isAccepted && !_checks.Exists(IsFailed) ? CheckElection() : [];

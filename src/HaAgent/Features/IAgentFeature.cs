@@ -34,8 +34,6 @@ internal sealed record FeatureCheck(
     List<Finding> Findings
 )
 {
-    public AdviceCommands Commands => new(Local.Scope, Local.Name);
-
     /// <summary>Returns a finding as one line, with its advice and its command.</summary>
     public static string Format(Finding finding) => $"{finding}. {finding.Advice} Run: {finding.Command}";
 }

@@ -15,7 +15,7 @@ public class DryRunTests
     [Fact]
     public void PromotesTheNamedCandidateWithoutLoss()
     {
-        var result = DryRun.Evaluate(Healthy().Behind("c", 100), Switchover("c"));
+        var result = Evaluate(Healthy().Behind("c", 100), Switchover("c"));
         Assert.Equal("The switchover would succeed: c would be promoted. No WAL would be lost.", result.Summary);
         Assert.All(result.Checks, check => Assert.Equal(DryRunStatus.Ok, check.Status));
         Assert.Contains("a releases the leader lock.", result.Steps);
@@ -29,7 +29,7 @@ public class DryRunTests
             .WithReport("b", report => WithFault(report, "floating IP address: not permitted"))
             .WithReport("c", report => WithFault(report, "unrelated"));
 
-        var result = DryRun.Evaluate(survey, Switchover("b"));
+        var result = Evaluate(survey, Switchover("b"));
 
         Assert.True(result.WouldSucceed);
         Assert.EndsWith("the cluster has a problem; see the warnings.", result.Summary, StringComparison.Ordinal);
@@ -61,13 +61,13 @@ public class DryRunTests
                 "PgBouncer is resumed when the new primary accepts writes.",
                 "a and the other members follow the new leader.",
             ],
-            DryRun.Evaluate(survey, Switchover("b")).Steps
+            Evaluate(survey, Switchover("b")).Steps
         );
-        Assert.DoesNotContain("c takes the floating IP address.", DryRun.Evaluate(survey, Switchover("c")).Steps);
-        Assert.DoesNotContain(DryRun.Evaluate(survey, Failover("b")).Steps, step =>
+        Assert.DoesNotContain("c takes the floating IP address.", Evaluate(survey, Switchover("c")).Steps);
+        Assert.DoesNotContain(Evaluate(survey, Failover("b")).Steps, step =>
             step.Contains("PgBouncer", StringComparison.Ordinal)
         );
-        Assert.Equal(7, DryRun.Evaluate(Healthy().WithKnowledgeOf(Given.Primary()), Switchover("b")).Steps.Length);
+        Assert.Equal(7, Evaluate(Healthy().WithKnowledgeOf(Given.Primary()), Switchover("b")).Steps.Length);
 
         static Given WithRouting(Given given) =>
             given
@@ -79,14 +79,14 @@ public class DryRunTests
     public void ChoosesByPriority_WhenAllCandidatesReceiveTheFinalWal()
     {
         var survey = Healthy().Behind("c", 100).WithTags("c", Tags.None with { FailoverPriority = 2 });
-        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+        Assert.Equal(["c"], Evaluate(survey, Switchover("")).Successors);
     }
 
     [Fact]
     public void AcceptsOlderTimeline_OnlyIfCandidateStreamsFromLeader()
     {
         var survey = Healthy().WithAnswer("a", answer => answer with { Timeline = new(2) });
-        var result = DryRun.Evaluate(survey, Switchover("b"));
+        var result = Evaluate(survey, Switchover("b"));
         Assert.True(result.WouldSucceed, result.Summary);
 
         var cascading = survey.WithTags("b", Tags.None with { ReplicateFrom = new("c") });
@@ -96,7 +96,7 @@ public class DryRunTests
     [Fact]
     public void OnlyWarnsOfMemberThatIsNotNeeded()
     {
-        var result = DryRun.Evaluate(Healthy().Down("b"), Switchover(""));
+        var result = Evaluate(Healthy().Down("b"), Switchover(""));
         Assert.Equal(["c"], result.Successors);
         Assert.StartsWith(
             "b does not respond: Connection refused.",
@@ -139,7 +139,7 @@ public class DryRunTests
         var disconnected = cascade.WithAnswer("b", answer => answer with { IsStreaming = false });
         var cycle = cascade.WithTags("b", Tags.None with { ReplicateFrom = new("c") });
 
-        Assert.True(DryRun.Evaluate(cascade, Switchover("c")).WouldSucceed);
+        Assert.True(Evaluate(cascade, Switchover("c")).WouldSucceed);
         AssertFails(hung, Switchover("b"), "b has a hung WAL receiver");
         AssertFails(hung, Switchover("c"), "b, which is upstream of c, has a hung WAL receiver");
         AssertFails(disconnected, Switchover("c"), "b, which is upstream of c, is not streaming");
@@ -158,7 +158,7 @@ public class DryRunTests
     public void PromotesOnlyMemberThatReceivesTheShutdownCheckpoint()
     {
         var survey = Healthy().WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
-        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+        Assert.Equal(["c"], Evaluate(survey, Switchover("")).Successors);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public class DryRunTests
         var caughtUp = Healthy().WithReport("a", report => report with { Knowledge = knowledge });
 
         AssertFails(caughtUp.Behind("b", 100), Switchover("b"), "b is connected, but has stopped receiving WAL");
-        Assert.True(DryRun.Evaluate(caughtUp, Switchover("b")).WouldSucceed);
+        Assert.True(Evaluate(caughtUp, Switchover("b")).WouldSucceed);
     }
 
     [Theory]
@@ -191,7 +191,7 @@ public class DryRunTests
     {
         var replayed = new Lsn(Given.DefaultLsn.Value - (ulong)bytes);
         var survey = Healthy().WithAnswer("b", answer => answer with { Replayed = replayed, ReplayPaused = isPaused });
-        var checks = DryRun.Evaluate(survey, Switchover("b")).Checks;
+        var checks = Evaluate(survey, Switchover("b")).Checks;
         Assert.Equal(warns, checks.Any(check => check.Text.StartsWith("replay_", StringComparison.Ordinal)));
     }
 
@@ -210,8 +210,8 @@ public class DryRunTests
     [Fact]
     public void Succeeds_WhenClusterIsPausedOrIsStandbyCluster()
     {
-        Assert.Equal(["b"], DryRun.Evaluate(Healthy(Given.Primary().Paused()), Switchover("b")).Successors);
-        Assert.Equal(["b"], DryRun.Evaluate(Healthy(Given.Primary().InStandbyCluster()), Switchover("b")).Successors);
+        Assert.Equal(["b"], Evaluate(Healthy(Given.Primary().Paused()), Switchover("b")).Successors);
+        Assert.Equal(["b"], Evaluate(Healthy(Given.Primary().InStandbyCluster()), Switchover("b")).Successors);
     }
 
     [Fact]
@@ -219,17 +219,15 @@ public class DryRunTests
     {
         var survey = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
         AssertFails(survey, Switchover("c"), "c: synchronous standby: no");
-        Assert.Equal(["b"], DryRun.Evaluate(survey, Switchover("")).Successors);
-        Assert.Equal(["c"], DryRun.Evaluate(survey, Failover("c")).Successors);
+        Assert.Equal(["b"], Evaluate(survey, Switchover("")).Successors);
+        Assert.Equal(["c"], Evaluate(survey, Failover("c")).Successors);
     }
 
     [Fact]
     public void NeedsNoVotesInQuorumMode_WhenLeaderHandsOver() =>
         Assert.Equal(
             ["b"],
-            DryRun
-                .Evaluate(Healthy(Given.Primary().WithSyncStandbys(1, "b", "c")).Down("c"), Switchover("b"))
-                .Successors
+            Evaluate(Healthy(Given.Primary().WithSyncStandbys(1, "b", "c")).Down("c"), Switchover("b")).Successors
         );
 
     [Fact]
@@ -248,8 +246,8 @@ public class DryRunTests
             .WithMember("b", member => member with { UsableLogicalSlots = [] })
             .WithMember("c", member => member with { UsableLogicalSlots = ["cdc"] });
         AssertFails(survey, Switchover("b"), "b has no usable copy of the logical slot cdc");
-        Assert.Equal(["b"], DryRun.Evaluate(survey, Switchover("b") with { AllowSlotLoss = true }).Successors);
-        Assert.Equal(["c"], DryRun.Evaluate(survey, Switchover("")).Successors);
+        Assert.Equal(["b"], Evaluate(survey, Switchover("b") with { AllowSlotLoss = true }).Successors);
+        Assert.Equal(["c"], Evaluate(survey, Switchover("")).Successors);
     }
 
     [Fact]
@@ -259,7 +257,7 @@ public class DryRunTests
         Assert.All([lagging.WithoutLeader(), lagging.Down("a")], survey =>
             Assert.StartsWith(
                 "The failover would succeed: b would be promoted. At least 2097152 bytes (2 MB) of WAL would be lost;",
-                DryRun.Evaluate(survey, Failover("b")).Summary,
+                Evaluate(survey, Failover("b")).Summary,
                 StringComparison.Ordinal
             )
         );
@@ -269,6 +267,9 @@ public class DryRunTests
 
     private static OperatorRequest.Failover Failover(string candidate) => new(new NodeName(candidate));
 
+    private static DryRunResult Evaluate(ClusterSurvey survey, OperatorRequest request) =>
+        DryRun.Create(survey, request).Run();
+
     private static MemberReport WithFault(MemberReport report, string cause) =>
         report with
         {
@@ -277,7 +278,7 @@ public class DryRunTests
 
     private static void AssertFails(ClusterSurvey survey, OperatorRequest request, string text)
     {
-        var result = DryRun.Evaluate(survey, request);
+        var result = Evaluate(survey, request);
         Assert.False(result.WouldSucceed, result.Summary);
         Assert.Empty(result.Steps);
         Assert.Contains(result.Checks, check =>

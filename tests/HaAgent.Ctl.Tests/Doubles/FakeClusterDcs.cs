@@ -70,7 +70,13 @@ internal sealed class FakeClusterDcs : IOperatorDcs
 
         Reads++;
         var cluster = ClusterStateParser.Parse(
-            _keys.Select(key => (key.Key, key.Value.Value, key.Value.Revision, key.Value.Revision, Lease: 1L))
+            _keys.Select(key => new StoredKey(
+                key.Key,
+                key.Value.Value,
+                key.Value.Revision,
+                key.Value.Revision,
+                LeaseId.FromNumber(1)
+            ))
         );
         return Task.FromResult<DcsReading>(new DcsReading.Available(cluster, Instant.Zero));
     }

@@ -372,5 +372,5 @@ public sealed class DcsRecordTests
     private static Member ParseMember(string value) => Assert.Single(Parse(("members/a", value)).Members);
 
     private static ClusterState Parse(params (string Key, string Value)[] keys) =>
-        ClusterStateParser.Parse(keys.Select(key => (key.Key, key.Value, 7L, 5L, 0L)));
+        ClusterStateParser.Parse(keys.Select(key => new StoredKey(key.Key, key.Value, 7, 5, LeaseId.None)));
 }

@@ -100,5 +100,6 @@ public sealed class RollbackEvidenceTests
         Assert.True(cache.State.IsUnlocked);
     }
 
-    private static ClusterState Parse(string key, string value) => ClusterStateParser.Parse([(key, value, 7L, 5L, 0L)]);
+    private static ClusterState Parse(string key, string value) =>
+        ClusterStateParser.Parse([new(key, value, 7, 5, LeaseId.None)]);
 }

@@ -12,7 +12,7 @@ public class OperationRecordsTests
     [Fact]
     public void KeepsUnknownFields()
     {
-        var state = ClusterStateParser.Parse([("haagent/state", State, 7, 7, 0)]).Operations.State;
+        var state = ClusterStateParser.Parse([new("haagent/state", State, 7, 7, LeaseId.None)]).Operations.State;
 
         Assert.Contains("\"later\":{\"x\":1}", (state with { Drained = [] }).ToJson(), StringComparison.Ordinal);
     }
@@ -23,7 +23,7 @@ public class OperationRecordsTests
         const string Hold = """ "hold":{"generation":2,"leader":"a","stops_servers":true,"later":1} """;
         var json = State.Replace("\"later\":{\"x\":1}", Hold, StringComparison.Ordinal);
 
-        var state = ClusterStateParser.Parse([("haagent/state", json, 7, 7, 0)]).Operations.State;
+        var state = ClusterStateParser.Parse([new("haagent/state", json, 7, 7, LeaseId.None)]).Operations.State;
 
         Assert.Contains(Hold.Trim(), state.ToJson(), StringComparison.Ordinal);
     }
@@ -44,8 +44,8 @@ public class OperationRecordsTests
     public void KeepsTheState_WhenTheOperationHasANewerFormat()
     {
         var cluster = ClusterStateParser.Parse([
-            ("haagent/state", State, 7, 7, 0),
-            ("haagent/operation", """{"version":2}""", 8, 8, 0),
+            new("haagent/state", State, 7, 7, LeaseId.None),
+            new("haagent/operation", """{"version":2}""", 8, 8, LeaseId.None),
         ]);
 
         Assert.True(cluster.IsUnreadable(DcsRecord.Operation));

@@ -40,5 +40,5 @@ public class PoolerPauseRecordTests
         });
 
     private static ClusterState Parse(string value) =>
-        ClusterStateParser.Parse([("haagent/pooler_pause", value, 7, 7, 0)]);
+        ClusterStateParser.Parse([new("haagent/pooler_pause", value, 7, 7, LeaseId.None)]);
 }

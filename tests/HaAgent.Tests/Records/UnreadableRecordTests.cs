@@ -2,6 +2,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Server;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
@@ -28,7 +29,7 @@ public class UnreadableRecordTests
     [InlineData("failsafe", "[]", "the value is not a JSON object")]
     public void ReportsTheProblem_AndLeaderKeepsRunning(string key, string value, string problem)
     {
-        var cluster = ClusterStateParser.Parse([(key, value, 1L, 1L, 0L)]);
+        var cluster = ClusterStateParser.Parse([new(key, value, 1, 1, LeaseId.None)]);
 
         Assert.StartsWith(problem, Assert.Single(cluster.Unreadable).Problem);
         Assert.Equal(ReasonId.Leading, new NodeWithRecords("a").Put(key, value).RunUntilStable().Reason.Id);
@@ -39,7 +40,7 @@ public class UnreadableRecordTests
     {
         var names = ((byte[])[0xfe, 0xff]).Select(last => StoredText.Decode([.. "members/"u8, last]));
 
-        var cluster = ClusterStateParser.Parse(names.Select(name => (name, "{}", 1L, 1L, 0L)));
+        var cluster = ClusterStateParser.Parse(names.Select(name => new StoredKey(name, "{}", 1, 1, LeaseId.None)));
 
         Assert.Empty(cluster.Members);
         Assert.Equal([@"members/\udcfe", @"members/\udcff"], cluster.Unreadable.Select(record => record.Key));

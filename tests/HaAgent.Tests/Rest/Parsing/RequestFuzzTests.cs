@@ -2,6 +2,7 @@ using System.Text.Json;
 using CsCheck;
 using HaAgent.Core.State.Requests;
 using HaAgent.Dcs.Records;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
@@ -88,7 +89,7 @@ public class RequestFuzzTests
                 }
             );
 
-            Assert.Empty(ClusterStateParser.Parse([("members/a", record, 1L, 1L, 1L)]).Unreadable);
+            Assert.Empty(ClusterStateParser.Parse([new("members/a", record, 1, 1, LeaseId.FromNumber(1))]).Unreadable);
             Assert.True(ScheduleRange.Contains(plan.At));
             new CancellationTokenSource(plan.Timeout ?? TimeSpan.Zero).Dispose();
         });
