@@ -7,7 +7,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
+using HaAgent.Net;
 
 namespace HaAgent.Dcs.Etcd;
 
@@ -46,7 +46,8 @@ public static class EtcdHandshakeCheck
         // A server that rejects the client may just reset the connection, which is not recognizable as a TLS failure.
         if (
             status is not { Origin: GrpcOrigin.Transport, IsCausedByClient: false, IsDnsFailure: false }
-            || !await AcceptsTcpAsync(endpoint, clock, cancellationToken)
+            || await TcpProbe.ConnectAsync(endpoint.DnsSafeHost, endpoint.Port, Timeout, cancellationToken)
+                != SocketError.Success
         )
         {
             return null;
@@ -70,25 +71,5 @@ public static class EtcdHandshakeCheck
             ? $"If etcd requires a client certificate, set {section}.cert and {section}.key."
             : $"Check that etcd trusts the certificate in {section}.cert.";
         return $"Check that {section}.cacert is the CA of etcd's certificate. {clientAdvice}";
-    }
-
-    private static async Task<bool> AcceptsTcpAsync(
-        Uri endpoint,
-        TimeProvider clock,
-        CancellationToken cancellationToken
-    )
-    {
-        using var client = new TcpClient();
-        try
-        {
-            using var timeout = new TimeoutScope(Timeout, clock, cancellationToken);
-            await client.ConnectAsync(endpoint.DnsSafeHost, endpoint.Port, timeout.Token);
-            return true;
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            return false;
-        }
     }
 }

@@ -94,7 +94,7 @@ internal sealed class CheckFeature : IAgentFeature
                 new CertificateChecks(postgres, clock).RunAsync
             ),
             new("the connections to the other members", Question.Failover, CheckSchedule.Rare, context =>
-                new ConnectionChecks(context, peers, postgres.Logins, clock).RunAsync()
+                new ConnectionChecks(context, peers, postgres.Logins).RunAsync()
             ),
         ];
     }

@@ -13,12 +13,7 @@ using HaAgent.Rest.PeerClient;
 namespace HaAgent.Checks;
 
 /// <summary>Tries the connections to each other member, any of which can become the leader.</summary>
-internal sealed class ConnectionChecks(
-    CheckContext context,
-    HttpPeerClient peers,
-    LoginProbe logins,
-    TimeProvider clock
-)
+internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peers, LoginProbe logins)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(2);
@@ -54,7 +49,7 @@ internal sealed class ConnectionChecks(
     }
 
     /// <summary>Reports a host that neither accepts nor refuses a connection to its agent or to its server.</summary>
-    private async Task<IEnumerable<Finding>> CheckHostAsync(Member member)
+    private static async Task<IEnumerable<Finding>> CheckHostAsync(Member member)
     {
         if ((await Task.WhenAll(IsUnansweredAsync(member.ApiUrl), IsUnansweredAsync(member.ConnUrl))).Contains(false))
         {
@@ -72,24 +67,15 @@ internal sealed class ConnectionChecks(
         return [finding with { Member = member.Name.Value, Peer = member.Name.ToSlotName() }];
     }
 
-    private async Task<bool> IsUnansweredAsync(string? address)
+    private static async Task<bool> IsUnansweredAsync(string? address)
     {
         if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.Port <= 0)
         {
             return false;
         }
 
-        try
-        {
-            using var deadline = new CancellationTokenSource(HostTimeout, clock);
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await socket.ConnectAsync(HostResolver.Shared.BypassFaultyDns(url.IdnHost), url.Port, deadline.Token);
-            return false;
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            return e is OperationCanceledException or SocketException { SocketErrorCode: SocketError.HostUnreachable };
-        }
+        var result = await TcpProbe.ConnectAsync(url.IdnHost, url.Port, HostTimeout, CancellationToken.None);
+        return result is SocketError.TimedOut or SocketError.HostUnreachable;
     }
 
     private async Task<IEnumerable<Finding>> CheckRemotePrimaryAsync() =>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using HaAgent.Model.Values;
 using HaAgent.Net;
 
 namespace HaAgent.Setup.Validation;
@@ -92,21 +91,7 @@ internal static class NetworkProbes
     public static async Task<bool> IsReachableAsync(string host, int port, CancellationToken cancellationToken)
     {
         await ResolveAsync(host, cancellationToken);
-        using var deadline = new TimeoutScope(ProbeTimeout, TimeProvider.System, cancellationToken);
-        using var socket = new TcpClient();
-        try
-        {
-            await socket.ConnectAsync(HostResolver.Shared.BypassFaultyDns(host), port, deadline.Token);
-            return true;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return false;
-        }
-        catch (Exception error) when (error is SocketException or ArgumentException)
-        {
-            return false;
-        }
+        return await TcpProbe.ConnectAsync(host, port, ProbeTimeout, cancellationToken) == SocketError.Success;
     }
 
     private static async Task<IPAddress[]> GetBindAddressesAsync(string host, CancellationToken cancellationToken)
