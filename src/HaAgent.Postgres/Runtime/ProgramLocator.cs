@@ -51,8 +51,7 @@ internal sealed partial class ProgramLocator(ServerContext context)
     public async Task<string?> CheckForAsync(Upstream source, CancellationToken cancellationToken)
     {
         var major = await ReadMajorAsync(source, cancellationToken);
-        var isNewer = major > await GetCurrentMajorAsync(cancellationToken);
-        return isNewer && Find(major, out var problem) is null ? problem : null;
+        return FindIfNewer(major, await GetCurrentMajorAsync(cancellationToken)).Problem;
     }
 
     /// <summary>Selects the programs for the data directory, which may come from a backup of a newer version.</summary>
@@ -69,12 +68,8 @@ internal sealed partial class ProgramLocator(ServerContext context)
             context.Configuration.SetUpgradedPrograms(current, directory: null);
         }
 
-        if (major <= current)
-        {
-            return null;
-        }
-
-        if (Find(major, out var problem) is not { } directory)
+        var (directory, problem) = FindIfNewer(major, current);
+        if (directory is null)
         {
             return problem;
         }
@@ -83,6 +78,17 @@ internal sealed partial class ProgramLocator(ServerContext context)
         context.Configuration.SetUpgradedPrograms(major, directory);
         context.Configuration.RefreshBinDirectory();
         return null;
+    }
+
+    /// <returns>The directory to switch to, or why there is none. Both are null if no switch is needed.</returns>
+    private (string? Directory, string? Problem) FindIfNewer(int major, int current)
+    {
+        if (major <= current)
+        {
+            return (null, null);
+        }
+
+        return Find(major, out var problem) is { } directory ? (directory, null) : (null, problem);
     }
 
     /// <returns>0 if the programs have been uninstalled.</returns>
