@@ -145,6 +145,9 @@ public sealed record Member
     public bool HasPrimaryRole => Role == PostgresRole.Primary;
     public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
 
+    /// <summary>Whether the server runs as a primary or as a standby leader. The member may lack the lock.</summary>
+    public bool IsRunningAsLeader => IsRunning && Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
+
     /// <summary>Whether this leader consents to an early takeover, or this standby would carry one out.</summary>
     public bool IsReadyForTakeover => EarlyTakeover == EarlyTakeoverReady;
 

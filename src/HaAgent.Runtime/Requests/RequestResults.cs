@@ -35,8 +35,7 @@ internal static class RequestResults
 
         if (leader != oldLeader)
         {
-            var isServing =
-                cluster.LeaderMember is { IsRunning: true, Role: PostgresRole.Primary or PostgresRole.StandbyLeader };
+            var isServing = cluster.LeaderMember is { IsRunningAsLeader: true };
             return isServing ? (RequestOutcome.Done, DescribeSuccess(request, leader)) : null;
         }
 

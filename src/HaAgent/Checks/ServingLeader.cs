@@ -34,7 +34,7 @@ internal sealed class ServingLeader
                 ? status.IsLeader(status.PublishedAt)
                     && status is { State: PostgresState.Running, HasProcedure: false, IsIsolated: false }
                 : status.Cluster is not null;
-        if (!mayServe || leader is not { IsRunning: true, Role: PostgresRole.Primary or PostgresRole.StandbyLeader })
+        if (!mayServe || leader is not { IsRunningAsLeader: true })
         {
             _term = null;
             return;

@@ -34,7 +34,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
     public static bool IsServing(NodeStatus status) =>
         status.IsLeader(status.PublishedAt)
         && !status.IsIsolated
-        && IsServing(status.State, status.Role)
+        && status is { State: PostgresState.Running, Role: PostgresRole.Primary or PostgresRole.StandbyLeader }
         && status.Postgres.InRecovery == (status.Role == PostgresRole.StandbyLeader);
 
     /// <summary>Returns the leader if its server is known to run in the leader's role; otherwise null.</summary>
@@ -48,7 +48,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
         }
 
         // A member publishes its WAL position only if its server has answered the query that also shows its role.
-        return Cluster?.LeaderMember is { Position.IsKnown: true } leader && IsServing(leader.State, leader.Role)
+        return Cluster?.LeaderMember is { Position.IsKnown: true, IsRunningAsLeader: true } leader
             ? ToTarget(leader)
             : null;
     }
@@ -82,9 +82,6 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
                 PgBouncerLog.Failed(Logger, e);
             }
         });
-
-    private static bool IsServing(PostgresState? state, PostgresRole? role) =>
-        state == PostgresState.Running && role is PostgresRole.Primary or PostgresRole.StandbyLeader;
 
     private static PoolerTarget? ToTarget(Member? member) =>
         member is not null && PoolerAddress.FromConnUrl(member.ConnUrl) is { } server ? new(member.Name, server) : null;
