@@ -304,8 +304,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
-        await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         _features.FindAll(feature => feature.UsesCredentials).ForEach(feature => feature.Apply(reloaded));
+
+        // These steps come last, because they can wait for DNS or for the DCS.
+        await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
         await _dcs.ReloadAsync(reloaded.Dcs, _shutdown.Token);
         if (_publishedStatus.Latest is not null)
         {
