@@ -7,7 +7,6 @@ using HaAgent.Postgres.Settings;
 using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Metrics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Operations;
 
@@ -21,9 +20,6 @@ internal sealed class OperationFeature : IAgentFeature
         services.AddSingleton<OperationService>();
         services.AddHostedService(provider => provider.GetRequiredService<OperationService>());
         services.AddSingleton<IRestEndpoints, OperationEndpoints>();
-        services.AddSingleton<IHostedService>(provider => new FeatureService(agent, options =>
-            provider.GetRequiredService<OperationService>().Options = options
-        ));
 
         var backups = new BackupCheck(agent);
         services.AddSingleton(new NodeCheck("the backups", Question.Restore, CheckSchedule.Rare, backups.RunAsync));

@@ -36,7 +36,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
 
     public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks, HttpPeerClient peers)
     {
-        (_agent, _checks, Peers, Options) = (agent, checks, peers, agent.Options);
+        (_agent, _checks, Peers) = (agent, checks, peers);
         _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
         Runners = Enum.GetValues<OperationSlot>()
@@ -52,7 +52,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
     public IPeers Peers { get; }
 
     /// <summary>The local configuration as of the last reload.</summary>
-    public AgentOptions Options { get; set; }
+    private AgentOptions Options => _checks.Options;
 
     public BackupTool Backups => _agent.Postgres.GetBackupTool(Options.Local.Root);
 
