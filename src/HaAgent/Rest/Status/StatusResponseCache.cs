@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -16,7 +17,7 @@ internal sealed class StatusResponseCache(
     Func<long> logRecordsLost
 )
 {
-    private volatile Publication? _latest;
+    private volatile CacheEntry? _latest;
 
     /// <summary>The latest status; null until the HA loop has published one.</summary>
     public NodeStatus? Status => publishedStatus.Latest;
@@ -26,7 +27,7 @@ internal sealed class StatusResponseCache(
     public TimeSpan RetryTimeout => (Status?.Settings ?? HaSettings.Default).RetryTimeout;
 
     /// <summary>Returns the current node state; null until the HA loop has published a status.</summary>
-    public ReportedNodeState? GetNodeState() => GetPublication()?.GetEntry(Now).Node;
+    public ReportedNodeState? GetNodeState() => GetEntry()?.Node;
 
     /// <summary>
     /// Returns the status document without querying PostgreSQL; null until the HA loop has published a status.
@@ -34,7 +35,7 @@ internal sealed class StatusResponseCache(
     public byte[]? GetDocument()
     {
         var queued = logQueueLength();
-        if (GetPublication()?.GetEntry(Now) is not { } entry)
+        if (GetEntry() is not { } entry)
         {
             return null;
         }
@@ -69,53 +70,37 @@ internal sealed class StatusResponseCache(
         );
     }
 
-    private Publication? GetPublication()
+    /// <remarks>
+    /// What the API reports changes as a status ages: its cluster state becomes too old, or the status itself becomes
+    /// stale. Two requests may compute an entry concurrently, which is harmless.
+    /// </remarks>
+    private CacheEntry? GetEntry()
     {
-        var status = publishedStatus.Latest;
-        var latest = _latest;
-        if (status is not null && !ReferenceEquals(latest?.Status, status))
+        if (Status is not { } status)
         {
-            _latest = latest = new Publication(status);
+            return null;
         }
 
-        return status is null ? null : latest;
-    }
-
-    /// <summary>
-    /// One published status. What the API reports changes as the status ages, so there is one cache entry for each of
-    /// three cases: the cluster state is recent, the cluster state is missing or too old, or the status itself is
-    /// stale.
-    /// </summary>
-    private sealed class Publication(NodeStatus status)
-    {
-        private CacheEntry? _withCluster;
-        private CacheEntry? _withoutCluster;
-        private CacheEntry? _stale;
-
-        public NodeStatus Status => status;
-
-        // Two requests may compute the same entry concurrently, which is harmless.
-        public CacheEntry GetEntry(Instant now)
+        var now = Now;
+        var isStale = status.IsStale(now);
+        var cluster = isStale ? status.Cluster : status.GetRecentCluster(now);
+        var entry = _latest;
+        if (entry is null || !entry.Matches(status, cluster, isStale))
         {
-            if (status.IsStale(now))
-            {
-                return _stale ??= new CacheEntry(new ReportedNodeState(status, status.Cluster, isStale: true));
-            }
-
-            if (status.GetRecentCluster(now) is { } cluster)
-            {
-                return _withCluster ??= new CacheEntry(new ReportedNodeState(status, cluster));
-            }
-
-            return _withoutCluster ??= new CacheEntry(new ReportedNodeState(status, cluster: null));
+            _latest = entry = new CacheEntry(status, cluster, isStale);
         }
+
+        return entry;
     }
 
-    private sealed class CacheEntry(ReportedNodeState node)
+    private sealed class CacheEntry(NodeStatus status, ClusterState? cluster, bool isStale)
     {
         private byte[]? _document;
 
-        public ReportedNodeState Node => node;
-        public byte[] Json => _document ??= StatusDocument.Render(node, logQueueLength: 0, logRecordsLost: 0);
+        public ReportedNodeState Node => field ??= new(status, cluster, isStale: isStale);
+        public byte[] Json => _document ??= StatusDocument.Render(Node, logQueueLength: 0, logRecordsLost: 0);
+
+        public bool Matches(NodeStatus currentStatus, ClusterState? currentCluster, bool isStaleNow) =>
+            ReferenceEquals(status, currentStatus) && ReferenceEquals(cluster, currentCluster) && isStale == isStaleNow;
     }
 }
