@@ -24,7 +24,6 @@ internal static class CommandRegistry
         new HaProxyConfigCommand(),
         new HistoryCommand(),
         new ListCommand(),
-        new ManCommand(),
         new OperationCommand(),
         new PauseCommand(),
         new PromoteClusterCommand(),

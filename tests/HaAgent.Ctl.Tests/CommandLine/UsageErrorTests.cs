@@ -73,7 +73,7 @@ public class UsageErrorTests
         CompletionSyntax,
         "Invalid value for '{bash|zsh|fish}': 'ksh' is not one of 'bash', 'zsh', 'fish'."
     )]
-    [InlineData("man page", "[OPTIONS]", "Got unexpected extra argument (page)")]
+    [InlineData("clusters page", "[OPTIONS]", "Got unexpected extra argument (page)")]
     public Task PrintsCommandUsage_WhenArgumentIsInvalid(string commandLine, string syntax, string error) =>
         AssertUsageErrorAsync(commandLine, $"patronictl {commandLine.Split(' ')[0]}", syntax, error);
 

@@ -1,6 +1,5 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
-using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Manual;
 
@@ -13,24 +12,22 @@ public class ManPageTests
     public async Task CommittedFileIsUpToDate()
     {
         var file = Path.Combine(FindRepository(), "packaging/man/haagentctl.1");
-        // The page always uses the name haagentctl, even if the executable was invoked as patronictl.
-        var result = await new InProcessCtl { ProgramName = "patronictl" }.RunAsync("man");
-        Assert.Equal((0, ""), (result.ExitCode, result.Error));
+        var page = ManPage.Render(CommonOptions.Global, CommandRegistry.Specs);
         if (Environment.GetEnvironmentVariable(RegenerateVariable) == "1")
         {
-            await File.WriteAllTextAsync(file, result.Out, TestContext.Current.CancellationToken);
+            await File.WriteAllTextAsync(file, page, TestContext.Current.CancellationToken);
         }
 
         Assert.True(
-            File.Exists(file) && await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken) == result.Out,
+            File.Exists(file) && await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken) == page,
             "packaging/man/haagentctl.1 is out of date: run ./build.sh man"
         );
     }
 
     [Fact]
-    public async Task DocumentsEveryCommandAndOption()
+    public void DocumentsEveryCommandAndOption()
     {
-        var page = (await new InProcessCtl().RunAsync("man")).Out;
+        var page = ManPage.Render(CommonOptions.Global, CommandRegistry.Specs);
         Assert.All(CommandRegistry.All, command => AssertDocumentsOptions(page, command.Spec));
         Assert.All(page.Split('\n').Where(line => line.StartsWith('.')), line =>
             Assert.Matches(@"^\.(\\""|[A-Z]{1,2}\b|in\b)", line)
