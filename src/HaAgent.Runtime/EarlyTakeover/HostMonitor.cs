@@ -69,7 +69,7 @@ internal sealed partial class HostMonitor(
             var nextRoundAt = Now + Interval;
             await loop.Faults.RunAsync(Activity, () => RunRoundAsync(view, takeover));
 
-            var isLasting = Now > loop.Node.State.Suspicion?.First.StartedAt + view.Settings.Ttl;
+            var isLasting = IsLasting(loop.Node.State.Suspicion?.First.StartedAt, Now, view.Settings.Ttl);
             await new WakeUp().SleepAsync(alarmClock, isLasting ? Now + SlowInterval : nextRoundAt);
         }
 

@@ -1,3 +1,5 @@
+using HaAgent.Model.Values;
+
 namespace HaAgent.Runtime.EarlyTakeover;
 
 /// <summary>The timing of the host probes, in the agent and in <c>--follow-leader</c>.</summary>
@@ -15,4 +17,8 @@ public static class HostProbeTiming
 
     /// <summary>The limit for each request that a failed round sends to the DCS.</summary>
     public static readonly TimeSpan DcsTimeout = TimeSpan.FromMilliseconds(800);
+
+    /// <summary>Returns whether a host has been unreachable for long enough to use the slow interval.</summary>
+    /// <param name="failingSince">Null while the host responds.</param>
+    public static bool IsLasting(Instant? failingSince, Instant now, TimeSpan ttl) => now > failingSince + ttl;
 }

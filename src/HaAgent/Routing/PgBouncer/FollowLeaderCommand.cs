@@ -152,7 +152,9 @@ internal static class FollowLeaderCommand
                 respondedAt = context.Now;
             }
 
-            var mayBeDeposedSoon = leader is { IsReadyForTakeover: true } && context.Now < respondedAt + DcsTiming.Ttl;
+            var mayBeDeposedSoon =
+                leader is { IsReadyForTakeover: true }
+                && !HostProbeTiming.IsLasting(respondedAt, context.Now, DcsTiming.Ttl);
             var interval = mayBeDeposedSoon ? HostProbeTiming.Interval : HostProbeTiming.SlowInterval;
             await Task.Delay(interval, Clock, cancellationToken);
         }
