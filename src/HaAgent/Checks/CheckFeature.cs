@@ -92,7 +92,10 @@ internal sealed class CheckFeature : IAgentFeature
                 Question.Security,
                 CheckSchedule.Rare,
                 new CertificateChecks(postgres, clock).RunAsync
-            ),
+            )
+            {
+                FindsStartFaults = true,
+            },
             new("the connections to the other members", Question.Failover, CheckSchedule.Rare, context =>
                 new ConnectionChecks(context, peers, postgres.Logins).RunAsync()
             ),

@@ -88,12 +88,17 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
     }
 
     /// <summary>Runs every check now, and returns the findings with their confidential details.</summary>
-    public async Task<Finding[]> RunAllAsync()
+    public Task<Finding[]> RunAllAsync() => RunNowAsync(_checks);
+
+    /// <summary>Like <see cref="RunAllAsync"/>, but runs only the checks that predict a failed start.</summary>
+    public Task<Finding[]> RunStartChecksAsync() => RunNowAsync(_checks.Where(check => check.FindsStartFaults));
+
+    private async Task<Finding[]> RunNowAsync(IEnumerable<ScheduledCheck> selected)
     {
         if (CreateContext() is { } context)
         {
             var situation = DescribeSituation(context);
-            await Task.WhenAll(_checks.Select(check => check.RunAgainAsync(context, situation)));
+            await Task.WhenAll(selected.Select(check => check.RunAgainAsync(context, situation)));
         }
 
         return [.. GetFindings().Select(finding => finding.ToPrintable())];

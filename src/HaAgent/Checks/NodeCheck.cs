@@ -25,6 +25,9 @@ internal sealed record NodeCheck(
     /// Whether the check may block on a disk before its first <c>await</c>. It then starts on a thread of its own.
     /// </summary>
     public bool MayBlock { get; init; } = true;
+
+    /// <summary>Whether the check finds faults with which PostgreSQL would not start. A rollout runs it.</summary>
+    public bool FindsStartFaults { get; init; }
 }
 
 /// <summary>How old the result of a check may be. <c>haagentctl doctor</c> runs every check regardless.</summary>

@@ -21,6 +21,8 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
 
     public CheckSchedule Schedule => check.Schedule;
 
+    public bool FindsStartFaults => check.FindsStartFaults;
+
     public bool HasResult => _findings is not null;
 
     public IEnumerable<Finding> GetFindings(CheckContext context) =>

@@ -42,7 +42,10 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
             },
             new("PostgreSQL's configuration files", Question.Security, CheckSchedule.Rare, context =>
                 _checker.CheckFilesAsync(Describe(context))
-            ),
+            )
+            {
+                FindsStartFaults = true,
+            },
         ];
 
     private bool IsUp(CheckContext context) =>

@@ -100,7 +100,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
 
     public async Task CheckStartAsync()
     {
-        if (Array.Find(await _checks.RunAllAsync(), PreventsStart) is { } problem)
+        if (Array.Find(await _checks.RunStartChecksAsync(), PreventsStart) is { } problem)
         {
             throw new StepFailedException(
                 $"{problem.Cause} [{problem.Id}]. {problem.Advice?.TrimEnd('.')}",
