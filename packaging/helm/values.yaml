@@ -42,6 +42,8 @@ dynamicConfig:
     early_takeover: observe
   postgresql:
     use_pg_rewind: true
+    # The rules for applications. They replace this default, and follow the lines for the cluster's own users.
+    # pg_hba: [hostssl all all all scram-sha-256]
     parameters:
       max_connections: 200
 

@@ -39,8 +39,6 @@ postgresql:
       {{- include "haagent.sslOptions" . | nindent 6 }}
   {{- if not (dig "postgresql" "pg_hba" nil .Values.dynamicConfig) }}
   pg_hba:
-    - local all all peer
-    - {{ $host }} replication replicator all scram-sha-256
     - {{ $host }} all all all scram-sha-256
   {{- end }}
   parameters:

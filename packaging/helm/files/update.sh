@@ -14,7 +14,7 @@ readonly start_timeout=180
 
 # The leader of a standby cluster streams, or reads an archive.
 readonly working_leader='(.Role | test("Leader")) and (.State | test("^(running|streaming|in archive recovery)$"))'
-readonly stalled_replica='.Role == "Replica" and (.State == "running" or .State == "in archive recovery")'
+readonly stalled_replica='.Role == "Replica" and (.State | test("^(starting|running|in archive recovery)$"))'
 
 die() {
   echo "Error: $*" >&2

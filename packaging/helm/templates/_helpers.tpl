@@ -148,3 +148,14 @@ pg1-path=/var/lib/postgresql/data
 {{- end }}
 {{- toJson $repositories }}
 {{- end }}
+
+{{/* Takes the root and a configuration. Changes its pg_hba, if it has one, so that no line can lock the cluster out. */}}
+{{- define "haagent.prependOwnLogins" -}}
+{{- $host := ternary "hostssl" "host" (first .).Values.tls.enabled }}
+{{- $postgresql := (last .).postgresql | default dict }}
+{{- with $postgresql.pg_hba }}
+{{- $replication := print $host " replication replicator all scram-sha-256" }}
+{{- $sessions := print $host " all postgres,replicator,pgbouncer_auth all scram-sha-256" }}
+{{- $_ := set $postgresql "pg_hba" (concat (list "local all all peer" $replication $sessions) .) }}
+{{- end }}
+{{- end }}

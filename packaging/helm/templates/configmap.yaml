@@ -4,7 +4,9 @@
 {{- /* The backup contains the settings of its source. */}}
 {{- $dynamic = mergeOverwrite (dict "postgresql" (dict "parameters" (dict "archive_mode" "off" "archive_command" ""))) $dynamic }}
 {{- end }}
+{{- include "haagent.prependOwnLogins" (list . $dynamic) }}
 {{- $config = mergeOverwrite $config (dict "bootstrap" (dict "dcs" (deepCopy $dynamic))) .Values.localConfig }}
+{{- include "haagent.prependOwnLogins" (list . $config) }}
 {{- $other := ternary "ConfigMap" "Endpoints" .Values.useEndpoints }}
 {{- if lookup "v1" $other .Release.Namespace (print .Release.Name "-sync") }}
 {{- fail (printf "useEndpoints must stay %t, because this cluster keeps its state in %s objects." (not .Values.useEndpoints) $other) }}

@@ -64,6 +64,34 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
         );
     }
 
+    [Fact(Explicit = true)]
+    public async Task KeepsItsOwnLogins_WhenTheValuesRestrictThem()
+    {
+        await using var release = new HelmRelease(cluster);
+        await release.StartAsync(
+            """
+            pgbouncer: {enabled: true, replicas: 1, settings: {default_pool_size: 1}}
+            dynamicConfig: {postgresql: {pg_hba: [hostssl app app all scram-sha-256, host all all all reject]}}
+            """
+        );
+        await release.RunAsync(
+            """
+            fails ip netns exec n1 "$psql" "$(connection) dbname=postgres" --command 'SELECT 1'
+            eventually sql 'CREATE TEMPORARY TABLE writes ()' db-pooler
+            (($(sql 'SELECT count(*) FROM writes' db-pooler) > 0))
+            """
+        );
+
+        await release.SurviveAsync(
+            "roll back a template with which the agent cannot log in",
+            """
+            fails deploy --set localConfig.postgresql.authentication.superuser.username=missing,updateTimeoutSeconds=30
+            prints starting ctl list
+            helm rollback db
+            """
+        );
+    }
+
     /// <summary>Applies the rendered chart without Helm's record of the release, as Argo CD does.</summary>
     [Fact(Explicit = true)]
     public async Task RemovesASetting_WhenTheChartIsOnlyRendered()
