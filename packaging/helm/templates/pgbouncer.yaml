@@ -15,8 +15,8 @@ ignore_startup_parameters: extra_float_digits
 log_connections: 0
 log_disconnections: 0
 {{- if ne (.Values.pgbouncer.settings.pool_mode | default "") "session" }}
-# Without the reset, one client's SET would stay on a server connection, and apply to other clients.
-server_reset_query: RESET ALL; RESET ROLE
+# Without the reset, one client's SET or temporary table would stay on a server connection, and affect others.
+server_reset_query: RESET ALL; RESET ROLE; DISCARD TEMP
 server_reset_query_always: 1
 {{- end }}
 {{- if .Values.tls.enabled }}

@@ -78,7 +78,7 @@ argument_specs:
         type: list
         elements: dict
         options:
-          name: {description: The name of the database., required: true}
+          name: {description: "The name of the database, in letters, digits and underscores.", required: true}
           owner: {description: The role that owns it. A new database otherwise belongs to C(postgres).}
       haagent_pgbouncer:
         description: Runs PgBouncer on each member, with transaction pooling and the handover.

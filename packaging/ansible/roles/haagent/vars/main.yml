@@ -159,6 +159,8 @@ _haagent_max_connections: "{{ _haagent_dynamic_config.postgresql.parameters.max_
 _haagent_pooled_databases: "{{ haagent_databases | map(attribute='name') | list or ['postgres'] }}"
 _haagent_pool_count: "{{ (_haagent_members | length + 1) * _haagent_pooled_databases | length }}"
 _haagent_reserved_connections: 20
+_haagent_pool_limit: "{{ [_haagent_running_limit | int, _haagent_max_connections | int] | min - _haagent_reserved_connections }}"
+_haagent_pool_share: "{{ [_haagent_pool_limit | int // _haagent_pool_count | int, 2] | max }}"
 _haagent_pooler_prepares: "{{ _haagent_pooler_version.stdout.split()[1] is version('1.21', '>=') }}"
 _haagent_running_limit: "{{ _haagent_limit.stdout | default(_haagent_max_connections, true) }}"
 
