@@ -62,12 +62,14 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await AnsibleSite.InstallAsync(_site.Controller, "zookeeperd");
         await _site.Controller.RunAsync("systemctl start zookeeper");
         await _site.Controller.WaitUntilAsync(": </dev/tcp/127.0.0.1/2181");
-        await _site.WriteInventoryAsync([1, 2], "haagent_dcs: {zookeeper: {hosts: ['10.0.0.250:2181']}}");
+        const string ZooKeeper = "haagent_dcs: {zookeeper: {hosts: ['10.0.0.250:2181']}}";
+        await _site.WriteInventoryAsync([1, 2], ZooKeeper, "haagent_pgbouncer: true");
 
         await _site.RunAsync("deploy");
 
         await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
         await _site.AssertUnchangedAsync("deploy");
+        await AssertRepairsPoolerLoginAsync();
 
         var output = await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
         Assert.Contains("No host has a data directory", output, StringComparison.Ordinal);
@@ -75,5 +77,17 @@ public sealed class ExistingDcsTests : IAsyncDisposable
 
         // This run would be refused if the keys of the old cluster were still in ZooKeeper.
         await _site.RunAsync("deploy");
+    }
+
+    /// <summary>An application that restores a whole dump becomes the owner of PgBouncer's function.</summary>
+    private async Task AssertRepairsPoolerLoginAsync()
+    {
+        var leader = await _site.GetLeaderAsync("node1");
+        await leader.QueryAsync("ALTER SCHEMA pgbouncer OWNER TO app; ALTER FUNCTION pgbouncer.get_auth OWNER TO app");
+
+        var output = await _site.RunAsync("deploy");
+
+        Assert.Contains("Each pooler has up to 60 connections", output, StringComparison.Ordinal);
+        await leader.RunAsync("PGPASSWORD=$(cat /etc/haagent/passwords/app) psql -h 10.0.0.1 -p 6432 -U app -c ''");
     }
 }
