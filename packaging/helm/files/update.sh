@@ -185,5 +185,6 @@ fi
 
 if [[ ${3:-} == backup ]]; then
   backups=$(haagentctl backup list --format json | jq length)
-  ((backups > 0)) || haagentctl backup create --force --reason Helm
+  ((backups > 0)) || haagentctl backup create --force --reason Helm ||
+    die 'The first backup has failed. If the repository holds an earlier cluster of this name, set another repo1-path.'
 fi
