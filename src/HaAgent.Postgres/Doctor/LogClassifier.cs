@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Doctor;
 
@@ -49,7 +50,7 @@ internal sealed partial class LogClassifier(LogRule[] rules)
                     ? _precedingText
                     : PrintableText.Excerpt(line.Trim(), MaxMessageLength);
             }
-            else if (Relevant().IsMatch(message))
+            else if (Relevant().IsMatch(message) && !IsOwnPing(message))
             {
                 AddMessage(message, conditions, now);
             }
@@ -120,6 +121,9 @@ internal sealed partial class LogClassifier(LogRule[] rules)
             _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
         }
     }
+
+    private static bool IsOwnPing(string message) =>
+        message.Contains($"database \"{ServerPing.Database}\"", StringComparison.Ordinal);
 
     private static TimeSpan GetLifetime(LogRule rule) =>
         rule.Condition == LogCondition.Once ? SingleMessageLifetime : RepetitionWindow;

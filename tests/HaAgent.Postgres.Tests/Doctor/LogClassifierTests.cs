@@ -15,6 +15,8 @@ public class LogClassifierTests
     [Theory]
     [InlineData(Login, 4, "")]
     [InlineData(Login, 5, "logins_refused")]
+    [InlineData("FATAL:  no pg_hba.conf entry for user \"postgres\", database \"app\"", 5, "logins_refused")]
+    [InlineData("FATAL:  no pg_hba.conf entry for user \"postgres\", database \"haagent_ping\"", 5, "")]
     [InlineData("LOG:  server process (PID 7) was terminated by signal 9: Killed", 1, "server_crashed")]
     [InlineData("ERROR:  duplicate key value violates unique constraint", 50, "")]
     [InlineData("STATEMENT:  SELECT 'PANIC:  x'", 50, "")]

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Routing.PgBouncer;
 
@@ -15,9 +16,6 @@ internal sealed class ServerWatch : IAsyncDisposable
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>The length, protocol version 3.0 and a user. See "Message Formats" in the PostgreSQL manual.</summary>
-    private static readonly byte[] StartupMessage = [0, 0, 0, 23, 0, 3, 0, 0, .. "user\0postgres\0\0"u8];
 
     private readonly PoolerContext _context;
     private readonly Action _onChange;
@@ -88,7 +86,7 @@ internal sealed class ServerWatch : IAsyncDisposable
         var error = await TryAsync(ResponseTimeout, async token =>
         {
             await socket.ConnectAsync(Server.Host, Server.Port, token);
-            await socket.SendAsync(StartupMessage, token);
+            await socket.SendAsync(ServerPing.StartupMessage, token);
             length = await socket.ReceiveAsync(response, token);
         });
         var cannotConnectNow = Encoding.ASCII.GetString(response).Contains("\0C57P03", StringComparison.Ordinal);
