@@ -127,7 +127,7 @@ internal static partial class StorageChecks
         }
 
         var age = FormatSeconds(Math.Max(1, Math.Ceiling(seconds)));
-        yield return FindingCatalog.ArchiveFailing.Ok($"the archive has the commits up to {age} ago");
+        yield return FindingCatalog.ArchiveFailing.Ok($"the commits of the last {age} are not archived yet");
         if (seconds > MaxArchiveDelaySeconds && !isDelayLimited)
         {
             yield return FindingCatalog.ArchiveTimeoutOff.Warning(

@@ -147,7 +147,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         Assert.InRange(after - commits.GetAge(after)!.Value, before, after.AddTicks(-1));
 
         await SetAsync("archive_command = 'false'");
-        await WaitForAsync("the archive has the commits up to [0-9]+ s ago");
+        await WaitForAsync("the commits of the last [0-9]+ s are not archived yet");
         await _server.QueryAsync(SwitchWal);
         await _server.QueryAsync("CREATE TABLE third ()");
         Assert.Null(new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_twophase")).GetAge(after));
