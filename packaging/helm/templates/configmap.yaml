@@ -28,12 +28,11 @@
 {{- fail "extraVolumes names the claim of copyFrom. A copy must not write to the repository of its source." }}
 {{- end }}
 {{- end }}
-{{- else }}
+{{- end }}
 {{- range $own := include "haagent.repositories" .Values.pgbackrest | fromJsonArray }}
 {{- range include "haagent.repositories" $source | fromJsonArray }}
 {{- if and (deepEqual .storage $own.storage) (hasPrefix .path $own.path) }}
 {{- fail (printf "pgbackrest would write to the repository that copyFrom names. Give the copy another %s-path, or no backups." $own.name) }}
-{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -19,6 +19,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo1-path=/r2 >/dev/null
             fails render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo2-path=/r
             render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo2-path=/r2 >/dev/null
+            fails render --set copyFrom.cluster=a,copyFrom.claimName=c --set={copyFrom.,}pgbackrest.repo2-path=/r
             fails render --set dynamicConfig.standby_cluster.host=other
             prints '"requests":{"cpu":"100m","memory":"8Gi"}' render --set resources.limits.memory=8Gi
             fails deploy --set replica=3
