@@ -108,9 +108,9 @@ repair_and_check() {
   return 1
 }
 
-# Replaces the outdated Pods of replicas that are not streaming, because the old Pod template may be the cause. Such a
-# replica confirms no commits, so the primary does not depend on it. It may still serve reads from the archive, so only
-# one is replaced at a time.
+# Replaces the outdated Pods of replicas that are not streaming, because the old Pod template may be the cause. A member
+# that is listed as a synchronous standby is left alone. The others may still serve reads, so only one is replaced at a
+# time.
 replace_stalled_replicas() {
   local pod
   for pod in $(list_outdated); do

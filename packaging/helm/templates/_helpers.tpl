@@ -149,7 +149,7 @@ pg1-path=/var/lib/postgresql/data
 {{- toJson $repositories }}
 {{- end }}
 
-{{/* Takes the root and a configuration. Changes its pg_hba, if it has one, so that no line can lock the cluster out. */}}
+{{/* Takes the chart's context and a configuration. If that has pg_hba, prepends the rules for the cluster's users. */}}
 {{- define "haagent.prependOwnLogins" -}}
 {{- $host := ternary "hostssl" "host" (first .).Values.tls.enabled }}
 {{- $postgresql := (last .).postgresql | default dict }}
