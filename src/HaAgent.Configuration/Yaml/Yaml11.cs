@@ -36,10 +36,16 @@ public static class Yaml11
     {
         text = text.TrimStart('\ufeff');
         RequirePrintable(text, source);
-        var events = new Parser(new Scanner(new StringReader(text), skipComments: true));
+        var scanner = new Scanner(new StringReader(text), skipComments: true);
+        var events = new Parser(scanner);
         try
         {
             return new YamlReader(events, onRepeatedKey).ReadDocument();
+        }
+        catch (SyntaxErrorException) when (text.ElementAtOrDefault((int)scanner.CurrentPosition.Index) == '\t')
+        {
+            // For a tab, the exception has either no position or that of the preceding value.
+            throw CreateSyntaxError(source, scanner.CurrentPosition, "a tab is not allowed here. Indent with spaces.");
         }
         catch (YamlException error)
         {

@@ -130,7 +130,7 @@ public class Yaml11Tests
         InlineData("a: *nowhere\n", 1)
     ]
     [
-        InlineData("a: 1\n\tb: 2\n", 1),
+        InlineData("a: 1\n\tb: 2\n", 2),
         InlineData("a: !ruby/object x\n", 1),
         InlineData("a: 1\n---\nb: 2\n", 2),
         InlineData("? [a]\n: 1\n", 1)
@@ -147,6 +147,22 @@ public class Yaml11Tests
     {
         var error = Assert.Throws<ConfigurationException>(() => Yaml11.Parse(yaml, "/etc/x.yml"));
         Assert.Matches($@"^/etc/x\.yml, line {line}, column \d+: [a-z'].*\.$", error.Message);
+    }
+
+    [Theory]
+    [InlineData("a: 1\nb:\n\td: 2\n", 3, 1)]
+    [InlineData("a: 1\r\nb:\r\n\td: 2\r\n", 3, 1)]
+    [InlineData("a: é😀\nb:\n\t- d\n", 3, 1)]
+    [InlineData("a:\n  c: 1\n\n\n\td: 2\n", 5, 1)]
+    [InlineData("a:\n  c: 1\n  \td: 2\n", 3, 3)]
+    [InlineData("a:\n  c: 'x'\n\td: 2\n", 3, 1)]
+    [InlineData("a:\n  c: [x] # y\n\t# z\n", 3, 1)]
+    [InlineData("a:\n  - x\n\t- y\n", 3, 1)]
+    [InlineData("a: |\n  x\n\ty\n", 3, 1)]
+    public void ReportsLocationOfTab(string yaml, int line, int column)
+    {
+        var error = Assert.Throws<ConfigurationException>(() => Yaml11.Parse(yaml, "x"));
+        Assert.Equal($"x, line {line}, column {column}: a tab is not allowed here. Indent with spaces.", error.Message);
     }
 
     [Fact]
