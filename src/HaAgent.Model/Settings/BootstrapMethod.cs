@@ -71,9 +71,8 @@ public sealed record BootstrapMethod
 /// <summary>Declares the section <c>bootstrap</c>.</summary>
 public static class BootstrapSchema
 {
-    // This is Patroni's wording, including the grammatical error.
     private const string UsersNotice =
-        "User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users.";
+        "is ignored, as in Patroni 4, so these users are not created. Create them in a bootstrap.post_bootstrap script.";
 
     /// <summary>
     /// Only a member whose file has this section may create a cluster. <b>Changing the section has no effect on an

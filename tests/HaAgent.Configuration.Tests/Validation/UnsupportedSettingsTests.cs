@@ -34,7 +34,7 @@ public class UnsupportedSettingsTests
     [Theory]
     [InlineData(
         "bootstrap: {users: {admin: {password: x}}}",
-        "bootstrap.users: User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
+        "bootstrap.users: is ignored, as in Patroni 4, so these users are not created. Create them in a bootstrap.post_bootstrap script."
     )]
     [InlineData(
         "watchdog: {mode: sometimes}",

@@ -21,7 +21,7 @@ public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
     private async Task AssertOldSettingsAreAcceptedAsync()
     {
         var leader = await WaitUntilHealthyAsync();
-        Assert.True(leader.HasLogged("User creation is not be supported"));
+        Assert.True(leader.HasLogged("bootstrap.users: is ignored"));
         Assert.Equal("128MB", await leader.QueryAsync("SHOW wal_keep_size"));
         Assert.Equal(leader.Name, await leader.RunAsync("etcdctl get --print-value-only /db/demo/leader"));
         var segment = await leader.QueryAsync("SELECT pg_walfile_name(pg_switch_wal())");

@@ -147,7 +147,7 @@ public sealed class StartupDryRunTests : IDisposable
     )]
     [InlineData(
         """{ "bootstrap": { "users": { "admin": { "password": "secret" } } } }""",
-        "warning: bootstrap.users: User creation is not be supported"
+        "warning: bootstrap.users: is ignored"
     )]
     [InlineData(
         """{ "postgresql": { "pg_hba": ["host all all all trust"] } }""",
