@@ -26,6 +26,24 @@ public static class EffectivePostgresql
         .Concat(ControlledParameterSchema.Section.Settings.Select(setting => setting.Key))
         .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>
+    /// Returns the local setting that must be used instead of a PostgreSQL parameter, or null if the operator can set
+    /// the parameter directly.
+    /// </summary>
+    /// <remarks>
+    /// <c>data_directory</c> and <c>config_file</c> select which server is started, so setting them directly could
+    /// start the wrong server.
+    /// </remarks>
+    public static string? GetReplacementSetting(string parameter) =>
+        parameter.ToLowerInvariant() switch
+        {
+            "listen_addresses" or "port" => "postgresql.listen",
+            "cluster_name" => "scope",
+            "data_directory" => "postgresql.data_dir",
+            "config_file" => "postgresql.config_dir",
+            _ => null,
+        };
+
     /// <summary>Merges the dynamic and the local <c>postgresql</c> sections.</summary>
     /// <param name="dynamic">The whole dynamic configuration.</param>
     /// <param name="local">The local <c>postgresql</c> section.</param>

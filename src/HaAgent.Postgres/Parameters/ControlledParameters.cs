@@ -31,22 +31,6 @@ internal static class ControlledParameters
         EffectivePostgresql.DerivedParameters.Contains(name)
         || (Find(name) is { } setting && setting != ControlledParameterSchema.WalKeepSize);
 
-    /// <summary>
-    /// Returns the agent setting that must be used instead of a PostgreSQL parameter, or null if the operator can set
-    /// the parameter directly.
-    /// </summary>
-    /// <remarks>
-    /// <c>data_directory</c> and <c>config_file</c> select which server is started, so setting them directly could
-    /// start the wrong server.
-    /// </remarks>
-    public static string? GetReplacementSetting(string parameter) =>
-        parameter.ToLowerInvariant() switch
-        {
-            "data_directory" => "postgresql.data_dir",
-            "config_file" => "postgresql.config_dir",
-            _ => null,
-        };
-
     public static IEnumerable<KeyValuePair<string, string>> Defaults =>
         All.Select(controlled => new KeyValuePair<string, string>(controlled.Key, controlled.DefaultValue));
 

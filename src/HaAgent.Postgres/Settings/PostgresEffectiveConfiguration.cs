@@ -231,7 +231,7 @@ public sealed class PostgresEffectiveConfiguration
             if (
                 !ControlledParameters.IsControlled(name)
                 && !RecoveryParameters.Contains(name)
-                && ControlledParameters.GetReplacementSetting(name) is null
+                && EffectivePostgresql.GetReplacementSetting(name) is null
             )
             {
                 result = result.SetItem(name, value);
@@ -338,7 +338,7 @@ public sealed class PostgresEffectiveConfiguration
         var given = ReadMap(configured);
         foreach (var (name, value) in given)
         {
-            if (ControlledParameters.GetReplacementSetting(name) is { } setting)
+            if (EffectivePostgresql.GetReplacementSetting(name) is { } setting)
             {
                 warnings.Add($"postgresql.parameters.{name} = '{value}' has no effect: {setting} sets that path");
             }

@@ -26,6 +26,23 @@ public class CheckedConfigTests
     public void AcceptsFormsThatPatroniAccepts(string json) => Assert.Empty(Check(json).Invalid);
 
     [Theory]
+    [InlineData("""{"listen_addresses":"*"}""", "from postgresql.listen")]
+    [InlineData("""{"postgresql":{"parameters":{"Listen_Addresses":"*"}}}""", "from postgresql.listen")]
+    [InlineData("""{"postgresql":{"parameters_replica":{"port":1}}}""", "from postgresql.listen")]
+    [InlineData("""{"postgresql":{"parameters":{"cluster_name":"a"}}}""", "from scope")]
+    [InlineData("""{"postgresql":{"parameters":{"data_directory":"/a"}}}""", "from postgresql.data_dir")]
+    [InlineData("""{"postgresql":{"parameters_primary":{"max_connections":50}}}""", "cannot differ between roles")]
+    [InlineData("""{"postgresql":{"listen":"*:5432"}}""", "is not a dynamic setting")]
+    [InlineData("""{"work_mem":"8MB"}""", "is not a dynamic setting")]
+    public void WarnsOfKeyWithoutEffect(string json, string warning) =>
+        Assert.Contains(warning, Assert.Single(Check(json).Warnings), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("""{"standby_cluster":{"host":"a","port":5432}}""")]
+    [InlineData("""{"postgresql":{"parameters":{"port":null,"max_connections":50}}}""")]
+    public void DoesNotWarnOfEffectiveOrRemovedKey(string json) => Assert.Empty(Check(json).Warnings);
+
+    [Theory]
     [InlineData("""{"ttl":99999999}""", "ttl = '99999999': must be a whole number of seconds from 5 to 86400.")]
     [InlineData("""{"haagent":{"unwritable_timeout":0}}""", "haagent.unwritable_timeout = '0': must be off, or")]
     [InlineData("""{"haagent":{"min_failover_interval":-1}}""", "haagent.min_failover_interval = '-1': must be")]

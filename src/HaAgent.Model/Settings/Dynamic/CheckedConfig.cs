@@ -21,7 +21,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     /// </summary>
     public IEnumerable<InvalidSetting> Critical => Invalid.Where(IsCritical);
 
-    /// <summary>One message for each unknown key. Such a key stays in <see cref="Document"/>.</summary>
+    /// <summary>One message for each key that has no effect. Such a key stays in <see cref="Document"/>.</summary>
     public ImmutableArray<string> Warnings { get; private init; } = [];
 
     /// <summary>Validates a document. Never throws and does not modify its arguments.</summary>
@@ -162,9 +162,9 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
 
             if (value is not JsonObject section || schema is not { HasChildren: true })
             {
-                if (schema is null && value is not null)
+                if (value is not null && FindReasonToIgnore(schema, path) is { } reason)
                 {
-                    Warnings.Add(new InvalidSetting(path, null, "is not a dynamic setting, and is ignored").Message);
+                    Warnings.Add(new InvalidSetting(path, null, reason).Message);
                 }
 
                 accepted = value?.DeepClone();
@@ -174,6 +174,24 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             var invalidCountBefore = Invalid.Count;
             accepted = RepairSection(section, previous as JsonObject, schema, path);
             return !schema.Setting.Has(SettingTraits.Atomic) || Invalid.Count == invalidCountBefore;
+        }
+
+        private static string? FindReasonToIgnore(SettingSchema? schema, ImmutableArray<string> path)
+        {
+            var isParameter = schema?.Setting.Has(SettingTraits.ServerParameter) == true;
+            var mayMeanParameter = isParameter || path is [_] or ["postgresql", _];
+            if (mayMeanParameter && EffectivePostgresql.GetReplacementSetting(path[^1]) is { } setting)
+            {
+                return $"has no effect, because it is derived from {setting} in each member's configuration file";
+            }
+
+            var isForOneRole = isParameter && path[^2].StartsWith("parameters_", StringComparison.Ordinal);
+            if (isForOneRole && EffectivePostgresql.ControlledParameters.Contains(path[^1]))
+            {
+                return "has no effect, because it cannot differ between roles. Set it in postgresql.parameters";
+            }
+
+            return schema is null ? "is not a dynamic setting, and is ignored" : null;
         }
 
         private InvalidSetting? FindViolation(JsonNode? value, SettingSchema? schema, ImmutableArray<string> path)
