@@ -15,11 +15,16 @@ internal sealed class CommitProgress
     /// <summary>An error counts as the cause only if it began within this time after the commits stopped.</summary>
     private static readonly TimeSpan MaxErrorDelay = TimeSpan.FromMinutes(1);
 
-    private static readonly FindingKind[] ClientErrors =
+    /// <summary>These findings outlast their log messages, so a single burst of errors also causes them.</summary>
+    private static readonly FindingKind[] RepeatedErrors =
     [
         FindingCatalog.LoginsRefused,
         FindingCatalog.WritesRefused,
         FindingCatalog.QueriesFailing,
+    ];
+
+    private static readonly FindingKind[] OtherClientFaults =
+    [
         FindingCatalog.DataCorrupt,
         FindingCatalog.PoolerErrors,
         FindingCatalog.LockQueue,
@@ -38,10 +43,10 @@ internal sealed class CommitProgress
     private Instant? _steadyAt;
 
     /// <summary>When each current error was first seen, so that permanent errors do not hide a new one.</summary>
-    private Dictionary<string, Instant> _errorsSince = [];
+    private Dictionary<string, ErrorOnset> _errorsSince = [];
 
     /// <summary>
-    /// Whether clients wait or fail, but the last commit was seen too recently to call it a standstill.
+    /// Whether clients wait or fail, but the last commit or the first error is too recent to call it a standstill.
     /// </summary>
     public bool IsUndecided { get; private set; }
 
@@ -50,11 +55,13 @@ internal sealed class CommitProgress
     /// <param name="areWritesBlocked">Whether data changes wait behind an old transaction.</param>
     /// <param name="faults">The member's other current faults.</param>
     /// <param name="otherError">A message that keeps recurring in the log, or null.</param>
+    /// <param name="errorCount">The number of errors that the server has logged so far.</param>
     public Finding? Observe(
         long? counter,
         bool areWritesBlocked,
         IEnumerable<Finding> faults,
         string? otherError,
+        long errorCount,
         Instant now
     )
     {
@@ -74,20 +81,19 @@ internal sealed class CommitProgress
 
         _hasAdvanced = counter > _counter;
         _counter = counter;
-        var errors = faults
-            .Where(fault => ClientErrors.Contains(fault.Kind))
-            .Select(fault => fault.Cause)
-            .Append(otherError);
-        _errorsSince = errors
+        var causes = faults.ToLookup(fault => fault.Kind, string? (fault) => fault.Cause);
+        var repeated = RepeatedErrors.SelectMany(kind => causes[kind]).Append(otherError).ToList();
+        _errorsSince = repeated
+            .Union(OtherClientFaults.SelectMany(kind => causes[kind]))
             .OfType<string>()
-            .Distinct()
-            .ToDictionary(error => error, error => _errorsSince.GetValueOrDefault(error, now));
+            .ToDictionary(
+                error => error,
+                error => _errorsSince.GetValueOrDefault(error, new(now, repeated.Contains(error) ? errorCount + 1 : 0))
+            );
 
-        var haveErrorsEndedCommits = _errorsSince.Values.Any(since =>
-            _steadyAt <= since && since < _steadyAt + MaxErrorDelay
-        );
-        var isSuspected = areWritesBlocked || haveErrorsEndedCommits;
-        IsUndecided = isSuspected && now < _advancedAt + MinStandstill;
+        var suspects = _errorsSince.Values.Where(BeganWhenCommitsEnded).ToList();
+        var isSuspected = areWritesBlocked || suspects.Exists(onset => errorCount >= onset.ConfirmingErrorCount);
+        IsUndecided = isSuspected ? now < _advancedAt + MinStandstill : suspects.Exists(onset => onset.At == now);
         if (!isSuspected || IsUndecided)
         {
             return null;
@@ -102,4 +108,11 @@ internal sealed class CommitProgress
             )
             .WithDetail(otherError);
     }
+
+    private bool BeganWhenCommitsEnded(ErrorOnset onset) =>
+        _steadyAt <= onset.At && onset.At < _steadyAt + MaxErrorDelay;
+
+    /// <param name="At">When the error was first seen.</param>
+    /// <param name="ConfirmingErrorCount">The number of logged errors that proves that clients still fail.</param>
+    private sealed record ErrorOnset(Instant At, long ConfirmingErrorCount);
 }

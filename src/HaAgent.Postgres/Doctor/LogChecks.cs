@@ -27,6 +27,9 @@ public sealed class LogChecks
     /// <inheritdoc cref="LogClassifier.RecurringError"/>
     public string? RecurringError => _classifier.RecurringError;
 
+    /// <inheritdoc cref="LogClassifier.ErrorCount"/>
+    public long ErrorCount => _classifier.ErrorCount;
+
     /// <param name="shouldStream">Whether the server is meant to stream from an upstream server.</param>
     /// <param name="startError">The output of the last start if it has failed; otherwise null.</param>
     public IEnumerable<Finding> Run(CheckedMember member, bool shouldStream, string? startError)

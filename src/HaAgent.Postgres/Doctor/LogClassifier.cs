@@ -32,6 +32,9 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     /// <summary>An unclassified error that keeps recurring, or null. It is a fault only if commits stop too.</summary>
     public string? RecurringError { get; private set; }
 
+    /// <summary>The number of errors read so far. It grows for as long as clients keep failing.</summary>
+    public long ErrorCount { get; private set; }
+
     /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
     public string? ArchiveError { get; private set; }
 
@@ -113,10 +116,12 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         {
             var followsItsCause =
                 rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
+            ErrorCount++;
             _matches.Add((rule, now, followsItsCause ? withOutput : text));
         }
         else if (text.StartsWith("ERROR:", StringComparison.Ordinal))
         {
+            ErrorCount++;
             _precedingText = text;
             _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
         }

@@ -71,9 +71,10 @@ public sealed class ServerChecker
     }
 
     /// <summary>Measures whether a primary's clients make progress. If they do, this takes one query.</summary>
-    public async Task<IEnumerable<Finding>> CheckSessionsAsync(CheckedMember member)
+    /// <param name="countErrors">Reads the log, and returns <see cref="LogChecks.ErrorCount"/>.</param>
+    public async Task<IEnumerable<Finding>> CheckSessionsAsync(CheckedMember member, Func<long> countErrors)
     {
-        var findings = await ObserveSessionsAsync(member);
+        var findings = await ObserveSessionsAsync(member, countErrors());
         if (!_commits.IsUndecided)
         {
             return findings;
@@ -81,7 +82,7 @@ public sealed class ServerChecker
 
         // A timer can fire a few milliseconds early.
         await Task.Delay(CommitProgress.MinStandstill + TimeSpan.FromMilliseconds(50), _context.Clock);
-        return await ObserveSessionsAsync(member);
+        return await ObserveSessionsAsync(member, countErrors());
     }
 
     /// <summary>Checks what changes slowly, such as the limits, the slots and the archive.</summary>
@@ -102,7 +103,7 @@ public sealed class ServerChecker
             }
         );
 
-    private Task<IEnumerable<Finding>> ObserveSessionsAsync(CheckedMember member) =>
+    private Task<IEnumerable<Finding>> ObserveSessionsAsync(CheckedMember member, long errorCount) =>
         _context.Sessions.InspectAsync(async session =>
         {
             var summary = (await session.QueryAsync(SessionChecks.Summary))[0];
@@ -115,6 +116,7 @@ public sealed class ServerChecker
                 areWritesBlocked,
                 member.Faults.Where(fault => fault.Kind != FindingCatalog.LockQueue).Concat(findings),
                 member.RecurringError,
+                errorCount,
                 _context.Now
             );
             return findings.Append(standstill).OfType<Finding>().Select(finding => finding.ForRole(member.IsLeader));

@@ -17,9 +17,11 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
 
     public NodeCheck[] All =>
         [
-            new("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, ReadLogAsync),
+            new("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, context =>
+                Task.FromResult(ReadLog(context))
+            ),
             new("the sessions", Question.Writes, CheckSchedule.Continuous, context =>
-                _checker.CheckSessionsAsync(Describe(context))
+                _checker.CheckSessionsAsync(Describe(context), () => CountLoggedErrors(context))
             )
             {
                 AppliesTo = _ => postgres.Latest.InRecovery == false,
@@ -51,14 +53,23 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
     private bool IsUp(CheckContext context) =>
         postgres.Latest.IsRunning && context.Status.State == PostgresState.Running;
 
-    private Task<IEnumerable<Finding>> ReadLogAsync(CheckContext context) =>
-        Task.FromResult(
-            _log.Run(
-                Describe(context),
-                shouldStream: context.Status.Upstream is { HasAddress: true },
-                context.Status.View?.State.Server.LastStartFailure?.Detail
-            )
-        );
+    private IEnumerable<Finding> ReadLog(CheckContext context)
+    {
+        var shouldStream = context.Status.Upstream is { HasAddress: true };
+        var startError = context.Status.View?.State.Server.LastStartFailure?.Detail;
+
+        // The check of the sessions also reads the log, and checks run concurrently.
+        lock (_log)
+        {
+            return [.. _log.Run(Describe(context), shouldStream, startError)];
+        }
+    }
+
+    private long CountLoggedErrors(CheckContext context)
+    {
+        ReadLog(context);
+        return _log.ErrorCount;
+    }
 
     /// <remarks>On a replica, only a failed login is reported.</remarks>
     private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>

@@ -249,7 +249,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         var checker = _server.Server.Doctor.Checker;
         List<Finding> findings =
         [
-            .. await checker.CheckSessionsAsync(_member),
+            .. await checker.CheckSessionsAsync(_member, countErrors: () => 0),
             .. await checker.CheckActivityAsync(_member),
             .. await checker.CheckFilesAsync(_member),
         ];
