@@ -12,16 +12,15 @@ internal static class BuildCommandLine
 {
     public static Command Create(CancellationToken cancellation)
     {
-        var tiers = new TierVerbs(cancellation);
         var suites = new SuiteVerbs(cancellation);
         var programs = new ProgramVerbs(cancellation);
         return new Command("build.sh", "Builds, tests and demonstrates HaAgent. See CONTRIBUTING.md.")
         {
             new HelpOption(),
             CreateDemoVerb(programs),
-            CreateTestVerb(tiers),
+            CreateTestVerb(cancellation),
             CreateVerb("check", "Before a commit: check the format, build, run unit tests and a short simulation.")
-                .WithAction(_ => tiers.CheckAsync()),
+                .WithAction(_ => new TierVerbs(resumes: false, cancellation).CheckAsync()),
             CreateFilteredVerb(
                 "integration",
                 "Test the etcd, Consul and PostgreSQL clients on real servers.",
@@ -124,10 +123,12 @@ internal static class BuildCommandLine
     private static Command CreateEndToEndVerb(SuiteVerbs suites)
     {
         var dcs = CreateDcsOption();
+        var resume = CreateResumeOption();
         var command = CreateFilteredVerb("e2e", "Run the end-to-end tests on real clusters.", (selection, result) =>
-            suites.EndToEndAsync(selection, result.GetRequiredValue(dcs))
+            suites.EndToEndAsync(selection with { Resumes = result.GetValue(resume) }, result.GetRequiredValue(dcs))
         );
         command.Add(dcs);
+        command.Add(resume);
         return command;
     }
 
@@ -138,11 +139,24 @@ internal static class BuildCommandLine
             DefaultValueFactory = _ => Environment.GetEnvironmentVariable(Suites.DcsVariable) ?? "etcd",
         }.AcceptOnlyFromAmong("etcd", "consul", "zookeeper");
 
-    private static Command CreateTestVerb(TierVerbs tiers)
+    private static Option<bool> CreateResumeOption() =>
+        new("--resume") { Description = "Run only what has failed or has not finished in the previous run." };
+
+    private static Command CreateTestVerb(CancellationToken cancellation)
     {
-        var all = new Option<bool>("--all") { Description = "Add the slow tests and mutants (at most an hour)." };
-        return CreateVerb("test", "Run the quick tier of tests (at most 10 minutes), or both tiers with --all.", all)
-            .WithAction(result => result.GetValue(all) ? tiers.AllAsync() : tiers.QuickAsync());
+        var all = new Option<bool>("--all") { Description = "Add the slow tests and the mutants." };
+        var resume = CreateResumeOption();
+        var part = new Option<string[]>("--part")
+        {
+            Description = "Run only this part of --all. May be repeated.",
+        }.AcceptOnlyFromAmong(TierVerbs.Parts);
+        return CreateVerb("test", "Run the quick tier of tests, or both tiers with --all.", all, part, resume)
+            .WithAction(result =>
+            {
+                var tiers = new TierVerbs(result.GetValue(resume), cancellation);
+                var parts = result.GetValue(part) ?? [];
+                return result.GetValue(all) || parts.Length > 0 ? tiers.AllAsync(parts) : tiers.QuickAsync();
+            });
     }
 
     private static Command CreateFilteredVerb(string name, string description, Func<TestSelection, Task<int>> run) =>

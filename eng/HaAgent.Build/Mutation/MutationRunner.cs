@@ -11,7 +11,7 @@ namespace HaAgent.Build.Mutation;
 /// Builds each mutant (a deliberate bug) in a copy of the sources, and checks that the simulator detects it with some
 /// seed from 1 to 1,000, or with a given scenario. A mutant can name a test that must fail instead.
 /// </summary>
-internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
+internal sealed partial class MutationRunner(bool idlePriority, SavedResults saved, CancellationToken cancellation)
 {
     private const int MaxHistories = 1000;
 
@@ -28,6 +28,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     {
         var stopwatch = Stopwatch.StartNew();
         var mutants = SelectMutants(names);
+        saved.DiscardUnlessResumed("mutants");
         CopySources();
         await using var dotnet = new DotNet(idlePriority);
         foreach (var project in mutants.Select(GetDetectorProject).Distinct())
@@ -38,7 +39,11 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         var outcomes = new List<TestOutcome>();
         foreach (var mutant in mutants)
         {
-            outcomes.Add(await TestAsync(mutant, dotnet));
+            outcomes.AddRange(
+                await saved.RunUnlessPassedAsync($"mutants/{mutant.Name}", selection: "", async _ =>
+                    [await TestAsync(mutant, dotnet)]
+                )
+            );
         }
 
         summary.Add("mutants", outcomes, stopwatch.Elapsed);

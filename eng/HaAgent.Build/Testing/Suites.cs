@@ -40,7 +40,7 @@ internal static class Suites
     /// <summary>
     /// The end-to-end tests with the managed executables, which saves several minutes of native compilation.
     /// </summary>
-    public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true };
+    public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true, ParallelClusters = 3 };
 
     /// <summary>
     /// The end-to-end tests with the executables as deployed: compiled to native code, with their data on a disk.
@@ -50,7 +50,11 @@ internal static class Suites
 
     /// <summary>All end-to-end tests except <see cref="Deployments"/>.</summary>
     public static TestSuite Clusters { get; } =
-        NativeEndToEnd.WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class-", name }));
+        NativeEndToEnd.WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class-", name })) with
+        {
+            ParallelClusters = 6,
+            Timeout = TimeSpan.FromMinutes(45),
+        };
 
     /// <summary>The reference deployments, the container image and the amd64 <c>.deb</c> files.</summary>
     public static TestSuite Deployments { get; } =
@@ -92,17 +96,17 @@ internal static class Suites
 
     /// <summary>The end-to-end tests that depend on the PostgreSQL version.</summary>
     public static TestSuite PostgresCompatibility { get; } =
-        NativeEndToEnd.WithArguments(
-            "-class",
-            "*.DivergedPrimaryTests",
-            "-class",
-            "*.LogicalSubscriptionTests",
-            "-class",
-            "*.SlotManagementTests",
-            "-class",
-            "*.TwoDataCenterTests",
-            "-class",
-            "*.NewClusterTests"
+        Clusters.WithArguments(
+            "-method",
+            "*.DivergedPrimaryTests.*",
+            "-method",
+            "*.LogicalSubscriptionTests.*",
+            "-method",
+            "*.SlotManagementTests.*",
+            "-method",
+            "*.TwoDataCenterTests.*",
+            "-method",
+            "*.NewClusterTests.*"
         );
 
     /// <summary>Runs 50 random histories (seeded simulations), and each scripted scenario with one seed.</summary>
@@ -118,7 +122,7 @@ internal static class Suites
                 new("DOTNET_TieredPGO", "1"),
                 new("DOTNET_TC_CallCountThreshold", "100"),
             ],
-            Timeout = TimeSpan.FromHours(1),
+            Timeout = TimeSpan.FromHours(3),
         };
 
     public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
@@ -129,6 +133,7 @@ internal static class Suites
     /// <summary>Returns <see cref="Clusters"/> with the programs for a major upgrade, if they are available.</summary>
     public static async Task<TestSuite> PrepareClustersAsync(TestSummary summary, CancellationToken cancellation)
     {
+        await summary.SkipIfUnavailableAsync("Patroni", PatroniDownload.EnsureAsync(cancellation));
         var download = PostgresVersions.GetUpgradeEnvironmentAsync(cancellation);
         var variables = await summary.SkipIfUnavailableAsync("major upgrade", download) ?? [];
         return Clusters with { Environment = Clusters.Environment.SetItems(variables) };

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Xml;
@@ -7,7 +8,7 @@ using HaAgent.Build.Processes;
 namespace HaAgent.Build.Testing;
 
 /// <summary>Runs suites and adds their outcomes to a summary. A failed test does not cause an exception.</summary>
-internal sealed class TestRunner(TestSummary summary, CancellationToken cancellation)
+internal sealed class TestRunner(TestSummary summary, SavedResults saved, CancellationToken cancellation)
 {
     // By default, the runtime postpones optimization while new methods are still being compiled, and in a test run that
     // never ends. With these settings, a method is optimized as soon as it has been called 0x400 times.
@@ -56,14 +57,90 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
     private async Task<int> RunSuiteAsync(TestSuite suite)
     {
         var stopwatch = Stopwatch.StartNew();
-        var results = Path.Join(Paths.TestResults, suite.Name);
-        Paths.DeleteDirectory(results);
-        Directory.CreateDirectory(results);
+        var outcomes = suite.ParallelClusters is { } count
+            ? await RunGroupsAsync(suite, count)
+            : await RunUnlessPassedAsync(suite, isolates: false);
+        summary.Add(suite.Name, outcomes, stopwatch.Elapsed);
 
+        var directory = Path.Join(Paths.TestResults, suite.Name);
+        if (suite.PrintsMeasurements)
+        {
+            PrintMeasurements(directory);
+        }
+
+        if (outcomes.Any(outcome => outcome.Verdict == TestVerdict.Failed))
+        {
+            Console.WriteLine($"  The full output is in {Paths.ToRelative(directory)}.");
+            Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");
+        }
+
+        return outcomes.Length;
+    }
+
+    private async Task<TestOutcome[]> RunGroupsAsync(TestSuite suite, int parallelism)
+    {
+        saved.DiscardUnlessResumed(suite.Name);
+        var isolates = await PrivateNetwork.IsAllowedAsync(cancellation);
+        if (!isolates)
+        {
+            Console.WriteLine("  The test clusters share one network, because this user cannot create namespaces.");
+        }
+
+        var groups = await ListGroupsAsync(suite);
+        var finished = new ConcurrentQueue<TestOutcome[]>();
+        await Parallel.ForEachAsync(
+            groups.Where(group => !group.RunsAlone),
+            new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = cancellation },
+            (group, _) => RunGroupAsync(group)
+        );
+        foreach (var group in groups.Where(group => group.RunsAlone))
+        {
+            await RunGroupAsync(group);
+        }
+
+        return [.. finished.SelectMany(outcomes => outcomes)];
+
+        async ValueTask RunGroupAsync(ClusterTestGroup group)
+        {
+            var filter = group.Classes.SelectMany(name => new[] { "-class", name });
+
+            // The list includes the classes that have only explicit tests, which do not run.
+            var part = suite.WithArguments(filter) with
+            {
+                Name = Path.Join(suite.Name, group.Name),
+                MayBeEmpty = true,
+            };
+            var outcomes = await RunUnlessPassedAsync(part, isolates);
+            finished.Enqueue(outcomes);
+            if (outcomes.Any(outcome => !outcome.IsFromEarlierRun))
+            {
+                var totals = TestSummary.FormatTotals(outcomes);
+                Console.WriteLine($"  {finished.Count}/{groups.Count} {group.Name}: {totals}");
+            }
+        }
+    }
+
+    private async Task<IReadOnlyList<ClusterTestGroup>> ListGroupsAsync(TestSuite suite)
+    {
+        await using var scope = new ProcessScope();
+        string[] arguments = ["-noLogo", "-noColor", "-preEnumerateTheories", "-list", "full/json", .. suite.Arguments];
+        var list = new Invocation(Paths.GetExecutable($"tests/{suite.Project}"), arguments);
+        return ClusterTestGroup.Parse(await scope.RunQuietlyAsync(list, cancellation));
+    }
+
+    private Task<TestOutcome[]> RunUnlessPassedAsync(TestSuite suite, bool isolates) =>
+        saved.RunUnlessPassedAsync(suite.Name, string.Join(' ', suite.Arguments), results =>
+            RunProcessAsync(suite, results, isolates)
+        );
+
+    /// <param name="results">The directory for the report and the logs.</param>
+    /// <param name="isolates">Whether the process gets its own network namespace.</param>
+    private async Task<TestOutcome[]> RunProcessAsync(TestSuite suite, string results, bool isolates)
+    {
         await using var scope = new ProcessScope(suite.InMemory);
         var report = Path.Join(results, "results.xml");
         var invocation = CreateInvocation(suite, report, results);
-        var exitCode = await scope.RunAsync(invocation, cancellation);
+        var exitCode = await scope.RunAsync(isolates ? PrivateNetwork.Wrap(invocation) : invocation, cancellation);
 
         var reported = ReadReport(report);
         List<TestOutcome> outcomes = [.. reported ?? []];
@@ -78,19 +155,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             outcomes.Add(TestOutcome.Failure($"{suite.Name} left processes running", string.Join('\n', leftovers)));
         }
 
-        summary.Add(suite.Name, outcomes, stopwatch.Elapsed);
-        if (suite.PrintsMeasurements)
-        {
-            PrintMeasurements(results);
-        }
-
-        if (outcomes.Any(outcome => outcome.Verdict == TestVerdict.Failed))
-        {
-            Console.WriteLine($"  The full output is in {Paths.ToRelative(results)}.");
-            Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");
-        }
-
-        return outcomes.Count;
+        return [.. outcomes];
     }
 
     private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>

@@ -31,6 +31,13 @@ internal sealed record TestSuite(string Project)
     /// </summary>
     public bool PrintsMeasurements { get; init; }
 
+    /// <summary>
+    /// If set, each <see cref="ClusterTestGroup"/> runs in its own process and network namespace, and this many run at
+    /// a time. <see cref="Arguments"/> must then not contain <c>-class</c>, which selects the group.
+    /// </summary>
+    public int? ParallelClusters { get; init; }
+
+    /// <summary>The time limit of each process.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>

@@ -62,6 +62,11 @@ internal sealed class TestSummary(TextWriter output)
         PrintSection("Failed:", failures.Select(DescribeFailure));
 
         output.WriteLine();
+        if (_outcomes.Count(outcome => outcome.IsFromEarlierRun) is > 0 and var kept)
+        {
+            output.WriteLine($"{kept} of these results are from the resumed run, and do not cover later changes.");
+        }
+
         output.WriteLine(FormatTotals(_outcomes));
         return failures.Count == 0 ? 0 : 1;
     }
@@ -69,7 +74,7 @@ internal sealed class TestSummary(TextWriter output)
     private static IEnumerable<TestOutcome> FilterByVerdict(TestVerdict verdict, IEnumerable<TestOutcome> outcomes) =>
         outcomes.Where(outcome => outcome.Verdict == verdict);
 
-    private static string FormatTotals(IReadOnlyCollection<TestOutcome> outcomes)
+    public static string FormatTotals(IReadOnlyCollection<TestOutcome> outcomes)
     {
         var (passed, failed) = (Count(TestVerdict.Passed), Count(TestVerdict.Failed));
         return $"{passed} passed, {failed} failed, {Count(TestVerdict.Skipped)} skipped";

@@ -13,6 +13,9 @@ namespace HaAgent.Build.Verbs;
 /// <param name="Repetitions">How many times the selected tests run.</param>
 internal sealed record TestSelection(IReadOnlyList<string> Names, int Repetitions)
 {
+    /// <summary>Whether the tests that have passed in the previous run are not run again.</summary>
+    public bool Resumes { get; init; }
+
     public static TestSelection All { get; } = new([], Repetitions: 1);
 }
 
@@ -20,6 +23,7 @@ internal sealed record TestSelection(IReadOnlyList<string> Names, int Repetition
 internal sealed class SuiteVerbs(CancellationToken cancellation)
 {
     private readonly TestSummary _summary = new(Console.Out);
+    private readonly SavedResults _newResults = new(Paths.TestResults, resumes: false);
 
     public Task<int> IntegrationAsync(TestSelection selection) => BuildAndRunAsync(Suites.IntegrationTests, selection);
 
@@ -27,7 +31,10 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         var suite = await Suites.PrepareClustersAsync(_summary, cancellation);
-        return await BuildAndRunAsync([suite.WithVariable(Suites.DcsVariable, dcs)], selection);
+        return await BuildAndRunAsync(
+            [suite.WithVariable(Suites.DcsVariable, dcs) with { Name = $"e2e-{dcs}" }],
+            selection
+        );
     }
 
     public async Task<int> DeploymentsAsync(TestSelection selection)
@@ -99,7 +106,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
 
     public async Task<int> MutantsAsync(IReadOnlyList<string> names)
     {
-        await new MutationRunner(idlePriority: false, cancellation).RunAsync(names, _summary);
+        await new MutationRunner(idlePriority: false, _newResults, cancellation).RunAsync(names, _summary);
         return _summary.Print();
     }
 
@@ -120,7 +127,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         try
         {
             var postgres = await PostgresVersions.GetAsync(major, cancellation);
-            var runner = new TestRunner(_summary, cancellation);
+            var runner = new TestRunner(_summary, _newResults, cancellation);
             await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
             await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
         }
@@ -156,7 +163,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
 
         var filter = selection.Names.SelectMany(name => new[] { "-method", $"*{name}*" });
         var filtered = suites.Select(suite => suite.WithArguments(filter) with { MayBeEmpty = true }).ToList();
-        var runner = new TestRunner(_summary, cancellation);
+        var runner = new TestRunner(_summary, new SavedResults(Paths.TestResults, selection.Resumes), cancellation);
         for (var run = 1; run <= selection.Repetitions; run++)
         {
             // Each repetition has its own results directory, so that the logs of an earlier failure are not

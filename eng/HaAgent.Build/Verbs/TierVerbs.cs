@@ -21,14 +21,22 @@ internal sealed class TierVerbs
     private readonly List<string> _names = [];
     private readonly TestSummary _summary = new(Console.Out);
     private readonly Stopwatch _stopwatch = new();
+    private readonly SavedResults _saved;
     private readonly TestRunner _runner;
     private readonly CancellationToken _cancellation;
+    private readonly List<string> _omittedSteps = [];
 
-    public TierVerbs(CancellationToken cancellation)
+    /// <param name="resumes">Whether the tests that have passed in the previous run are not run again.</param>
+    public TierVerbs(bool resumes, CancellationToken cancellation)
     {
         _cancellation = cancellation;
-        _runner = new TestRunner(_summary, cancellation);
+        _saved = new SavedResults(Paths.TestResults, resumes);
+        _runner = new TestRunner(_summary, _saved, cancellation);
     }
+
+    /// <summary>The steps that <c>--part</c> can select.</summary>
+    public static string[] Parts { get; } =
+    ["unit", "integration", "newest-etcd", "end-to-end", "newest-postgresql", "mutants", "simulation", "docs"];
 
     public Task<int> CheckAsync()
     {
@@ -48,8 +56,18 @@ internal sealed class TierVerbs
         return RunAsync();
     }
 
-    public Task<int> AllAsync()
+    /// <param name="parts">Some of <see cref="Parts"/>. Empty selects all.</param>
+    public Task<int> AllAsync(IReadOnlyList<string> parts)
     {
+        if (parts.Count > 0)
+        {
+            _omittedSteps.AddRange(Parts.Except(parts));
+            if (!parts.Contains("end-to-end") && !parts.Contains("newest-postgresql"))
+            {
+                _omittedSteps.Add("publish");
+            }
+        }
+
         AddBuildSteps();
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
@@ -82,7 +100,7 @@ internal sealed class TierVerbs
         await _runner.RunAsync(await Suites.PrepareClustersAsync(_summary, _cancellation));
 
     private Task TestMutantsAsync() =>
-        new MutationRunner(idlePriority: true, _cancellation).RunAsync(names: [], _summary);
+        new MutationRunner(idlePriority: true, _saved, _cancellation).RunAsync(names: [], _summary);
 
     private async Task TestNewestPostgresAsync()
     {
@@ -106,7 +124,9 @@ internal sealed class TierVerbs
     private void Add(string name, string[] after, Func<Task> action)
     {
         _names.Add(name);
-        _steps.Add(name, dependsOn: after, () => RunStepAsync(name, action));
+        _steps.Add(name, dependsOn: after, () =>
+            _omittedSteps.Contains(name) ? Task.CompletedTask : RunStepAsync(name, action)
+        );
     }
 
     private async Task RunStepAsync(string step, Func<Task> action)
@@ -128,7 +148,11 @@ internal sealed class TierVerbs
     private async Task<int> RunAsync()
     {
         _stopwatch.Start();
-        Paths.DeleteDirectory(Paths.TestResults);
+        if (_omittedSteps.Count == 0)
+        {
+            _saved.DiscardUnlessResumed(name: "");
+        }
+
         try
         {
             // Discard Bullseye's own output, because it would report a step with failed tests as successful.

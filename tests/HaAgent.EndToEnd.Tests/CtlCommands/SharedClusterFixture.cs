@@ -21,4 +21,5 @@ public sealed class SharedClusterFixture : SharedServer<TestCluster>, IAsyncLife
 }
 
 [CollectionDefinition(nameof(SharedClusterFixture))]
+[Trait("SharedCluster", "CtlCommands")] // for build.sh, which otherwise starts a process for each class
 public sealed class SharedClusterDefinition : ICollectionFixture<SharedClusterFixture>;

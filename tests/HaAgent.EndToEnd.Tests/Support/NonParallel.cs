@@ -5,4 +5,5 @@ namespace HaAgent.EndToEnd.Tests.Support;
 /// one at a time, at the end. The other tests mostly wait for leases to expire, so they can run in parallel.
 /// </summary>
 [CollectionDefinition(nameof(NonParallel), DisableParallelization = true)]
+[Trait("Parallel", "No")] // for build.sh, which starts a process for each class
 public sealed class NonParallel;

@@ -47,7 +47,7 @@ public sealed record PatroniInstallation(string Agent, string Ctl)
         AppDomain.CurrentDomain.ProcessExit += (_, _) => directory.Dispose();
         var result = await CommandRunner.RunAsync(
             Path.Join(repository, "tests/HaAgent.Testing/Patroni/unpack.sh"),
-            [directory.Path, Path.Join(repository, "artifacts/patroni"), NewestSuite, OldestSuite],
+            [directory.Path, Path.Join(repository, "artifacts/patroni")],
             TimeSpan.FromMinutes(9)
         );
         return result.ExitCode == 0

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Usage: unpack.sh DIRECTORY PACKAGES SUITE...
+# Usage: unpack.sh DIRECTORY PACKAGES
 #
-# Unpacks the Patroni package of each Debian suite into DIRECTORY, and creates the commands DIRECTORY/SUITE/patroni and
+# Unpacks the Patroni package of two Debian suites into DIRECTORY, and creates the commands DIRECTORY/SUITE/patroni and
 # DIRECTORY/SUITE/patronictl. The script installs nothing and does not need root. It caches the downloaded packages in
 # the directory PACKAGES. If it fails, the last line of standard error gives the reason.
 set -euo pipefail
 
-readonly directory=$1 packages=$2 suites=("${@:3}")
+readonly directory=$1 packages=$2 suites=(sid bookworm)
 readonly modules=usr/lib/python3/dist-packages
 readonly dependencies=(
   python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,consul,kazoo,cdiff,pkg-resources,six}
