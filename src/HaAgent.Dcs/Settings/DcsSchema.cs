@@ -35,7 +35,7 @@ internal static class DcsSchema
     /// <summary>The client certificate. The file may also hold the private key.</summary>
     public static readonly Setting<string?> Certificate = Tls.Optional("cert", FilePath).WithSynonyms("certfile");
 
-    /// <summary>The unencrypted private key of the client certificate.</summary>
+    /// <summary>The private key of the client certificate. It may be encrypted only for ZooKeeper.</summary>
     /// <value>the <c>cert</c> file</value>
     public static readonly Setting<string?> Key = Tls.Optional("key", FilePath).WithSynonyms("keyfile");
 

@@ -8,9 +8,6 @@ namespace HaAgent.Postgres.Sql;
 /// The parameters that the agent sets in its own sessions and in those of the tools that it runs. They override the
 /// defaults from the configuration files, ALTER ROLE and ALTER DATABASE, which are meant for applications.
 /// </summary>
-/// <remarks>
-/// docs/configure/postgresql-parameters.md lists the parameters, and those that are left alone on purpose.
-/// </remarks>
 internal sealed class SessionSettings
 {
     private readonly ImmutableDictionary<string, string> _values;
