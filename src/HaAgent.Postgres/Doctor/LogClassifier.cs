@@ -32,7 +32,7 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     /// <summary>An unclassified error that keeps recurring, or null. It is a fault only if commits stop too.</summary>
     public string? RecurringError { get; private set; }
 
-    /// <summary>The number of errors read so far. It grows for as long as clients keep failing.</summary>
+    /// <summary>The number of recurring client errors so far. It grows while clients keep failing.</summary>
     public long ErrorCount { get; private set; }
 
     /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
@@ -116,12 +116,12 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         {
             var followsItsCause =
                 rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
-            ErrorCount++;
+            ErrorCount += rule.Condition == LogCondition.Repeated ? 1 : 0;
             _matches.Add((rule, now, followsItsCause ? withOutput : text));
         }
         else if (text.StartsWith("ERROR:", StringComparison.Ordinal))
         {
-            ErrorCount++;
+            ErrorCount += text == _otherError.Text ? 1 : 0;
             _precedingText = text;
             _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
         }
