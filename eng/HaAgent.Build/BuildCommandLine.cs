@@ -20,7 +20,7 @@ internal static class BuildCommandLine
             CreateDemoVerb(programs),
             CreateTestVerb(cancellation),
             CreateVerb("check", "Before a commit: check the format, build, run unit tests and a short simulation.")
-                .WithAction(_ => new TierVerbs(resumes: false, cancellation).CheckAsync()),
+                .WithAction(_ => new TierVerbs("check", resumes: false, cancellation).CheckAsync()),
             CreateFilteredVerb(
                 "integration",
                 "Test the etcd, Consul and PostgreSQL clients on real servers.",
@@ -153,9 +153,10 @@ internal static class BuildCommandLine
         return CreateVerb("test", "Run the quick tier of tests, or both tiers with --all.", all, part, resume)
             .WithAction(result =>
             {
-                var tiers = new TierVerbs(result.GetValue(resume), cancellation);
                 var parts = result.GetValue(part) ?? [];
-                return result.GetValue(all) || parts.Length > 0 ? tiers.AllAsync(parts) : tiers.QuickAsync();
+                return result.GetValue(all) || parts.Length > 0
+                    ? new TierVerbs("all", result.GetValue(resume), cancellation).AllAsync(parts)
+                    : new TierVerbs("quick", result.GetValue(resume), cancellation).QuickAsync();
             });
     }
 

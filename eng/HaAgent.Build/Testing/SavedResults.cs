@@ -9,10 +9,12 @@ namespace HaAgent.Build.Testing;
 /// <param name="resumes">Whether the saved outcomes of an earlier run are used.</param>
 internal sealed class SavedResults(string root, bool resumes)
 {
+    public string GetDirectory(string name) => Path.Join(root, name);
+
     /// <summary>Runs tests, unless this run resumes one in which they have passed.</summary>
     /// <param name="name">A relative path that identifies the tests.</param>
     /// <param name="selection">
-    /// The filters of the tests. A result of the quick tier, for example, does not count for both tiers.
+    /// The filters and settings of the tests. A result on etcd, for example, does not count for Consul.
     /// </param>
     /// <param name="run">Runs the tests. Its argument is an empty directory for their logs.</param>
     public async Task<TestOutcome[]> RunUnlessPassedAsync(
@@ -21,7 +23,7 @@ internal sealed class SavedResults(string root, bool resumes)
         Func<string, Task<TestOutcome[]>> run
     )
     {
-        var directory = Path.Join(root, name);
+        var directory = GetDirectory(name);
         var file = Path.Join(directory, "passed.json");
         if (resumes && Read(file) is { } saved && saved.Selection == selection)
         {
@@ -31,7 +33,9 @@ internal sealed class SavedResults(string root, bool resumes)
         Paths.DeleteDirectory(directory);
         Directory.CreateDirectory(directory);
         var outcomes = await run(directory);
-        if (outcomes.All(outcome => outcome.Verdict != TestVerdict.Failed))
+
+        // A skipped test runs again, because the server that it lacked may be available by then.
+        if (outcomes.All(outcome => outcome.Verdict == TestVerdict.Passed))
         {
             var json = JsonSerializer.Serialize(new PassedRun(selection, outcomes), PassedRunJson.Default.PassedRun);
             File.WriteAllText(file + ".new", json);
@@ -46,7 +50,7 @@ internal sealed class SavedResults(string root, bool resumes)
     {
         if (!resumes)
         {
-            Paths.DeleteDirectory(Path.Join(root, name));
+            Paths.DeleteDirectory(GetDirectory(name));
         }
     }
 

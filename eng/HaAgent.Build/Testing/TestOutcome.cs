@@ -11,7 +11,7 @@ internal enum TestVerdict
 /// <param name="Details">The failure message or the reason for the skip. Empty for a test that passed.</param>
 internal sealed record TestOutcome(string Name, TestVerdict Verdict, TimeSpan Duration, string Details = "")
 {
-    /// <summary>Whether the test did not run again, because this run resumes one in which it did not fail.</summary>
+    /// <summary>Whether the test did not run again, because this run resumes one in which it passed.</summary>
     public bool IsFromEarlierRun { get; init; }
 
     public static TestOutcome Failure(string name, string details) =>

@@ -62,7 +62,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
             : await RunUnlessPassedAsync(suite, isolates: false);
         summary.Add(suite.Name, outcomes, stopwatch.Elapsed);
 
-        var directory = Path.Join(Paths.TestResults, suite.Name);
+        var directory = saved.GetDirectory(suite.Name);
         if (suite.PrintsMeasurements)
         {
             PrintMeasurements(directory);
@@ -129,7 +129,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
     }
 
     private Task<TestOutcome[]> RunUnlessPassedAsync(TestSuite suite, bool isolates) =>
-        saved.RunUnlessPassedAsync(suite.Name, string.Join(' ', suite.Arguments), results =>
+        saved.RunUnlessPassedAsync(suite.Name, suite.DescribeSelection(), results =>
             RunProcessAsync(suite, results, isolates)
         );
 

@@ -40,6 +40,14 @@ internal sealed record TestSuite(string Project)
     /// <summary>The time limit of each process.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
+    /// <summary>Returns a text that differs between runs whose results cannot replace each other.</summary>
+    public string DescribeSelection()
+    {
+        var settings = Environment.Where(pair => pair.Key.StartsWith("HAAGENT", StringComparison.Ordinal));
+        var inheritedDcs = System.Environment.GetEnvironmentVariable(Suites.DcsVariable);
+        return string.Join(' ', [.. Arguments, .. settings.Select(pair => $"{pair}").Order(), inheritedDcs]);
+    }
+
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>
         this with
         {

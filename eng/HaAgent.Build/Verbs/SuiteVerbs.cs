@@ -31,10 +31,10 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         var suite = await Suites.PrepareClustersAsync(_summary, cancellation);
-        return await BuildAndRunAsync(
-            [suite.WithVariable(Suites.DcsVariable, dcs) with { Name = $"e2e-{dcs}" }],
-            selection
-        );
+
+        // The results of a full run must remain resumable while a failed test is repeated on its own.
+        var name = selection.Names.Count == 0 ? $"e2e-{dcs}" : "e2e-selected";
+        return await BuildAndRunAsync([suite.WithVariable(Suites.DcsVariable, dcs) with { Name = name }], selection);
     }
 
     public async Task<int> DeploymentsAsync(TestSelection selection)

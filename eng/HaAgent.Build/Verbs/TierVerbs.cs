@@ -15,24 +15,15 @@ namespace HaAgent.Build.Verbs;
 /// a time, while the CPU-bound steps run beside them at idle priority. The graphs have only these two branches, because
 /// Bullseye, which executes them, runs at most one step per core. See docs/adr/0026-test-tiers.md.
 /// </remarks>
-internal sealed class TierVerbs
+/// <param name="tier">The directory in <c>artifacts/test-results</c>, which gets a subdirectory for each step.</param>
+/// <param name="resumes">Whether the tests that have passed in the previous run are not run again.</param>
+internal sealed class TierVerbs(string tier, bool resumes, CancellationToken cancellation)
 {
     private readonly Targets _steps = new();
     private readonly List<string> _names = [];
     private readonly TestSummary _summary = new(Console.Out);
     private readonly Stopwatch _stopwatch = new();
-    private readonly SavedResults _saved;
-    private readonly TestRunner _runner;
-    private readonly CancellationToken _cancellation;
     private readonly List<string> _omittedSteps = [];
-
-    /// <param name="resumes">Whether the tests that have passed in the previous run are not run again.</param>
-    public TierVerbs(bool resumes, CancellationToken cancellation)
-    {
-        _cancellation = cancellation;
-        _saved = new SavedResults(Paths.TestResults, resumes);
-        _runner = new TestRunner(_summary, _saved, cancellation);
-    }
 
     /// <summary>The steps that <c>--part</c> can select.</summary>
     public static string[] Parts { get; } =
@@ -75,51 +66,55 @@ internal sealed class TierVerbs
         Add("end-to-end", after: ["newest-etcd", "publish"], TestClustersAsync);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
-        Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
+        Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, cancellation));
         Add("mutants", after: ["publish"], TestMutantsAsync);
         AddTests("simulation", after: ["mutants"], Suites.FullSimulation with { IdlePriority = true });
 
-        Add("docs", after: [], () => DocumentationSite.BuildAsync(_cancellation));
+        Add("docs", after: [], () => DocumentationSite.BuildAsync(cancellation));
         return RunAsync();
     }
 
     private void AddBuildSteps()
     {
-        Add("format-check", after: [], () => Lint.CheckAsync(_cancellation));
+        Add("format-check", after: [], () => Lint.CheckAsync(cancellation));
         Add("build", after: [], async () =>
         {
-            await ConsulDownload.EnsureAsync(_cancellation);
-            await DotNet.BuildAsync(Paths.Solution, _cancellation);
+            await ConsulDownload.EnsureAsync(cancellation);
+            await DotNet.BuildAsync(Paths.Solution, cancellation);
         });
     }
 
     private void AddTests(string name, string[] after, params IEnumerable<TestSuite> suites) =>
-        Add(name, after, () => _runner.RunAsync(suites));
+        Add(name, after, () => CreateRunner(name).RunAsync(suites));
 
     private async Task TestClustersAsync() =>
-        await _runner.RunAsync(await Suites.PrepareClustersAsync(_summary, _cancellation));
+        await CreateRunner("end-to-end").RunAsync(await Suites.PrepareClustersAsync(_summary, cancellation));
 
     private Task TestMutantsAsync() =>
-        new MutationRunner(idlePriority: true, _saved, _cancellation).RunAsync(names: [], _summary);
+        new MutationRunner(idlePriority: true, GetResults("mutants"), cancellation).RunAsync(names: [], _summary);
 
     private async Task TestNewestPostgresAsync()
     {
-        var download = PostgresVersions.GetAsync(PostgresVersions.Supported[^1], _cancellation);
+        var download = PostgresVersions.GetAsync(PostgresVersions.Supported[^1], cancellation);
         if (await _summary.SkipIfUnavailableAsync("newest PostgreSQL", download) is { } postgres)
         {
-            await _runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+            await CreateRunner("newest-postgresql").RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
         }
     }
 
     private async Task TestNewestEtcdAsync()
     {
         await using var scope = new ProcessScope();
-        var download = NewestEtcd.UnpackAsync(scope, _cancellation);
+        var download = NewestEtcd.UnpackAsync(scope, cancellation);
         if (await _summary.SkipIfUnavailableAsync("newest etcd", download) is { } etcd)
         {
-            await _runner.RunAsync(Suites.EtcdCompatibility.WithServer(etcd));
+            await CreateRunner("newest-etcd").RunAsync(Suites.EtcdCompatibility.WithServer(etcd));
         }
     }
+
+    private SavedResults GetResults(string step) => new(Path.Join(Paths.TestResults, tier, step), resumes);
+
+    private TestRunner CreateRunner(string step) => new(_summary, GetResults(step), cancellation);
 
     private void Add(string name, string[] after, Func<Task> action)
     {
@@ -137,7 +132,7 @@ internal sealed class TierVerbs
             await action();
             Report($"{step} finished");
         }
-        catch (Exception e) when (!_cancellation.IsCancellationRequested)
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
             Report($"{step} FAILED; the steps that depend on it do not run");
             _summary.Add(TestOutcome.Failure($"step \"{step}\"", e is BuildException ? e.Message : e.ToString()));
@@ -148,9 +143,9 @@ internal sealed class TierVerbs
     private async Task<int> RunAsync()
     {
         _stopwatch.Start();
-        if (_omittedSteps.Count == 0)
+        foreach (var step in _names.Except(_omittedSteps))
         {
-            _saved.DiscardUnlessResumed(name: "");
+            GetResults(step).DiscardUnlessResumed(name: "");
         }
 
         try
@@ -161,7 +156,7 @@ internal sealed class TierVerbs
         catch (TargetFailedException)
         {
             // The failure is in the summary, unless the run was interrupted.
-            _cancellation.ThrowIfCancellationRequested();
+            cancellation.ThrowIfCancellationRequested();
         }
 
         return _summary.Print();

@@ -36,6 +36,14 @@ public sealed class SavedResultsTests : IDisposable
         Assert.Equal(Failed, await RunAsync(resumes: true, Failed));
     }
 
+    [Fact]
+    public async Task RunsAgain_WhenATestWasSkipped()
+    {
+        await RunAsync(resumes: false, TestOutcome.Skip("T", "Patroni is unavailable"));
+
+        Assert.Equal(Failed, await RunAsync(resumes: true, Failed));
+    }
+
     private async Task<TestOutcome> RunAsync(bool resumes, TestOutcome outcome, string selection = "")
     {
         var saved = new SavedResults(_root.FullName, resumes);

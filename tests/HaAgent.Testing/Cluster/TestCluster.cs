@@ -20,6 +20,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// Allows only one cluster of managed agents to start for every two cores. Such agents spend their first seconds on
     /// JIT compilation. If many did so at once, the processes of other tests would time out.
     /// </summary>
+    /// <remarks>This serves <c>dotnet test</c>. <c>build.sh</c> limits the number of test processes instead.</remarks>
     private static readonly SemaphoreSlim ManagedStartLimiter = new(Math.Max(1, Environment.ProcessorCount / 2));
 
     private readonly TempDirectory _directory;
