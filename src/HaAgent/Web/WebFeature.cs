@@ -23,6 +23,6 @@ internal sealed class WebFeature : IAgentFeature
         var web = new WebService(sources, rest.Started, agent.Log);
         return new FeatureService(agent, Apply, web.DisposeAsync) { UsesCredentials = true };
 
-        void Apply(AgentOptions options) => web.Apply(options.Features.Find<WebOptions>()!, options.Ctl, options.Dcs);
+        void Apply(AgentOptions options) => web.Apply(options.Features.Find<WebOptions>()!, options.Ctl);
     }
 }

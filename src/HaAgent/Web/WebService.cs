@@ -1,5 +1,4 @@
 using HaAgent.Configuration.Options;
-using HaAgent.Dcs.Contracts;
 using HaAgent.Logging;
 using HaAgent.Rest;
 using HaAgent.Rest.Http;
@@ -32,21 +31,20 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
     private bool _isDisposed;
 
     /// <summary>Applies the settings at startup or after a reload. Does not wait for the listener.</summary>
-    public void Apply(WebOptions options, CtlOptions ctl, IDcsBackend backend)
+    public void Apply(WebOptions options, CtlOptions ctl)
     {
         lock (_lock)
         {
             if (_active is { } active && active.Options == options)
             {
                 active.Client.ApplyOptions(ctl);
-                active.Clusters.Backend = backend;
                 return;
             }
 
             StopActive();
             if (options.Listen is not null && !_isDisposed)
             {
-                Start(options, ctl, backend);
+                Start(options, ctl);
             }
         }
     }
@@ -62,13 +60,13 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         await _stopped;
     }
 
-    private void Start(WebOptions options, CtlOptions ctl, IDcsBackend backend)
+    private void Start(WebOptions options, CtlOptions ctl)
     {
         var logger = new ThrottledLogger(loggerFactory.CreateLogger("HaAgent.Web"), sources.Clock);
 
         // The page has its own connections to the members, so that an election never waits for one of them.
         var client = new AgentMemberClient(ctl, sources.Clock, logger);
-        _active = new ActivePage(options, client, new ClusterDirectory(backend, sources.Clock), logger, new());
+        _active = new ActivePage(options, client, logger, new());
         _stopped = RunAsync(_active, previous: _stopped);
     }
 
@@ -107,7 +105,7 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         var monitor = new ClusterMonitor(sources, page.Client);
         var security = new WebSecurity(rest, page.Options, sources, page.Logger);
         var actions = new ActionRunner(monitor, page.Client, sources, page.Logger);
-        var endpoints = new WebEndpoints(monitor, page.Clusters, actions, security, stoppingToken);
+        var endpoints = new WebEndpoints(monitor, actions, security);
 
         // The rate limiters of .NET run a timer even while there are no requests. The semaphore is not disposed,
         // because its last permits return after the server has stopped.
@@ -148,7 +146,6 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
     private sealed record ActivePage(
         WebOptions Options,
         AgentMemberClient Client,
-        ClusterDirectory Clusters,
         ILogger Logger,
         CancellationTokenSource Stop
     );

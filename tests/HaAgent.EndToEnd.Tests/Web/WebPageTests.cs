@@ -23,13 +23,11 @@ public sealed class WebPageTests : ClusterTestBase
         var leader = await StartAsync(ClusterOptions.FastProfile with { UseWebPage = true, UseWitness = false });
         var replicas = Cluster.Nodes.Where(node => node != leader).ToList();
         var (host, candidate) = (replicas[0], replicas[1]);
-        await Cluster.Dcs.WriteAsync("/service/billing/config", "{}");
         await browser.OpenAsync(host.Configuration.WebUrl!);
         await browser.WaitForTextAsync("#answer-failover", "At risk etcd has fewer than three servers");
         await browser.WaitForTextAsync("#standbys", "2 of 2 streaming");
         await browser.WaitForTextAsync("#lag .legend", candidate.Name);
         await browser.WaitForTextAsync("#config h3 + .settings dd", "fast 5 s");
-        await browser.WaitForTextAsync("#clusters", "billing no members No leader");
 
         await ReloadWithDelayedJournalAsync(browser);
         await SwitchOverWithKeyboardAsync(browser, candidate);

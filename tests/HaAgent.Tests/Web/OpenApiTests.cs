@@ -32,7 +32,7 @@ public class OpenApiTests
     public async Task WebPageDescriptionMatchesTheRoutes()
     {
         // No request is handled, so the routes need none of their dependencies.
-        var api = new WebEndpoints(null!, null!, null!, null!, TestToken);
+        var api = new WebEndpoints(null!, null!, null!);
         var builder = HttpServer.CreateBuilder(WebEndpoints.ConfigureJson);
         builder.Services.AddOpenApi(options => options.AddOperationTransformer(DescribePageOperation));
 

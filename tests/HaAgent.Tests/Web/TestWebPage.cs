@@ -1,8 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Dcs;
-using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Ports;
@@ -19,14 +17,6 @@ namespace HaAgent.Tests.Web;
 internal sealed class TestWebPage : ISettingsSource, IAsyncDisposable
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-
-    private static readonly IDcsBackend UnusedBackend = DcsFactory.Create(
-        "etcd3",
-        new JsonObject { ["host"] = "127.0.0.1:1" },
-        "demo",
-        @namespace: null,
-        "n1"
-    );
 
     private readonly WebService _service;
     private readonly CtlOptions _ctl;
@@ -69,7 +59,7 @@ internal sealed class TestWebPage : ISettingsSource, IAsyncDisposable
         return page;
     }
 
-    public void Apply(WebOptions options) => _service.Apply(options, _ctl, UnusedBackend);
+    public void Apply(WebOptions options) => _service.Apply(options, _ctl);
 
     public Task WaitForLogAsync(LogLevel level, string text) =>
         Eventually.HoldsAsync($"the log has: {text}", Timeout, () =>

@@ -11,13 +11,7 @@ namespace HaAgent.Web.Api;
 /// <summary>
 /// The routes of the web page. <c>Assets/openapi.json</c> is generated from them; see docs/operate/web.md.
 /// </summary>
-internal sealed class WebEndpoints(
-    ClusterMonitor monitor,
-    ClusterDirectory clusters,
-    ActionRunner actions,
-    WebSecurity security,
-    CancellationToken stoppingToken
-)
+internal sealed class WebEndpoints(ClusterMonitor monitor, ActionRunner actions, WebSecurity security)
 {
     private const string PlainText = "text/plain";
 
@@ -47,9 +41,6 @@ internal sealed class WebEndpoints(
             .MapGet("/lag", (long? after, CancellationToken aborted) => GetLagAsync(after, aborted))
             .WithSummary("The replay lag in bytes during the last 15 minutes")
             .WithDescription("Times are milliseconds since 1970. The parameter after selects the later samples.");
-        state
-            .MapGet("/clusters", Task<DirectoryListing> () => clusters.GetAsync(stoppingToken))
-            .WithSummary("The clusters in the DCS namespace, as of at most 30 seconds ago");
         state.MapGet("/access", () => security.Access).WithSummary("Whether the page offers actions");
 
         var actionRoutes = routes.MapGroup("/api/actions").WithTags("Actions");

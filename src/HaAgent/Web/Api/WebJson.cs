@@ -10,7 +10,6 @@ namespace HaAgent.Web.Api;
 [JsonSerializable(typeof(ClusterSnapshot))]
 [JsonSerializable(typeof(MergedJournal))]
 [JsonSerializable(typeof(LagSample[]))]
-[JsonSerializable(typeof(DirectoryListing))]
 [JsonSerializable(typeof(PageAccess))]
 [JsonSerializable(typeof(ActionPreview))]
 [JsonSerializable(typeof(ActionRequest))]

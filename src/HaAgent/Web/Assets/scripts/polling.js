@@ -12,7 +12,6 @@ let loadedEventsVersion = null;
 export function startPolling() {
   repeat(pollCluster, 0);
   repeat(async () => update({ access: await getJson("access") }), SLOW_INTERVAL_MS);
-  repeat(async () => update({ namespace: await getJson("clusters") }), SLOW_INTERVAL_MS);
 }
 
 async function repeat(poll, intervalMs) {

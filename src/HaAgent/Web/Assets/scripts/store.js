@@ -14,7 +14,6 @@ export const state = {
   lag: [],
   /** Whether the journal and the lag samples have arrived. Until then, their empty lists mean nothing. */
   hasHistory: false,
-  namespace: null,
   access: null,
 
   theme: loadTheme(),
@@ -24,7 +23,6 @@ export const state = {
   eventFilter: "changes",
   showsAllEvents: false,
   showsRuleIds: false,
-  clusterFilter: "",
   copiedCommand: null,
   /** The action in the open dialog, as actions.js describes it; null if the dialog is closed. */
   action: null,

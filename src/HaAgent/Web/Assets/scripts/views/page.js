@@ -3,7 +3,6 @@
 import { html, nothing } from "../../vendor/lit-html.js";
 import { getVerdict } from "../health.js";
 import { isStale } from "../store.js";
-import { clustersPanel } from "./clusters.js";
 import { configPanel } from "./config.js";
 import { actionDialog } from "./dialog.js";
 import { eventsPanel } from "./events.js";
@@ -38,7 +37,7 @@ function content(state) {
       <div class="row">${topologyPanel(state)}${lagPanel(state)}</div>
       <div class="row align-top">
         ${eventsPanel(state)}
-        <div class="stack">${configPanel(state)}${clustersPanel(state)}</div>
+        ${configPanel(state)}
       </div>
     </div>`;
 }
