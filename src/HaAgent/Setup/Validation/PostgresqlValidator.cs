@@ -3,6 +3,7 @@ using HaAgent.Linux;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Setup.Validation;
 
@@ -189,8 +190,6 @@ internal static class PostgresqlValidator
     {
         var runner = new ProcessRunner(TimeProvider.System);
         var result = await runner.RunAsync(new Command(postgres, ["--version"]), VersionTimeout, cancellationToken);
-        var fields = result.Output.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var number = fields.FirstOrDefault(token => char.IsAsciiDigit(token[0]));
-        return number is null ? null : new string([.. number.TakeWhile(char.IsAsciiDigit)]);
+        return PostgresVersion.TryParse(result.Output, out var version) ? $"{version.Major}" : null;
     }
 }
