@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
@@ -13,17 +14,8 @@ public static partial class ProcFs
         select int.Parse(name, CultureInfo.InvariantCulture);
 
     /// <summary>Reads <c>/proc/PID/NAME</c>. It is empty if the process has exited or access is denied.</summary>
-    public static string ReadText(int pid, string name)
-    {
-        try
-        {
-            return Encoding.UTF8.GetString(File.ReadAllBytes($"/proc/{pid}/{name}"));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    public static string ReadText(int pid, string name) =>
+        OptionalRead.Run(() => Encoding.UTF8.GetString(File.ReadAllBytes($"/proc/{pid}/{name}"))) ?? "";
 
     /// <summary>Reads a file that holds a list, such as <c>cmdline</c> or <c>environ</c>.</summary>
     public static string[] ReadList(int pid, string name, char separator = '\0') =>

@@ -30,12 +30,7 @@ public sealed class LoginProbe
         {
             var pidFile = PostmasterPidFile.TryRead(_context.DataDirectory);
             var source = new SessionSource(() => _context.Connections.CreateLoginCheckSource(pidFile));
-            await using var session = await SqlSession.OpenAsync(
-                source,
-                _context.Clock,
-                Timeout,
-                CancellationToken.None
-            );
+            await using var session = await _context.ConnectAsync(source, Timeout, CancellationToken.None);
             return FindingCatalog.ServerLogin.Ok("a new local login succeeds");
         }
         catch (PostgresException e)
@@ -97,9 +92,8 @@ public sealed class LoginProbe
 
         try
         {
-            await using var session = await SqlSession.OpenAsync(
+            await using var session = await _context.ConnectAsync(
                 createSource(address),
-                _context.Clock,
                 Timeout,
                 CancellationToken.None
             );

@@ -89,9 +89,8 @@ internal sealed class NewLoginProbe(ServerContext context, int postmasterPid)
                     database
                 )
             );
-            await using var session = await SqlSession.OpenAsync(
+            await using var session = await context.ConnectAsync(
                 source,
-                context.Clock,
                 Timeout.InfiniteTimeSpan,
                 CancellationToken.None
             );

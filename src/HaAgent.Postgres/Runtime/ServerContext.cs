@@ -197,7 +197,7 @@ internal sealed class ServerContext : IDisposable
     {
         var pidFile = PostmasterPidFile.TryRead(DataDirectory);
         var source = Connections.GetLocalSessionSource(pidFile, applicationName, statementTimeoutMs: 0, database);
-        return SqlSession.OpenAsync(source, Clock, timeout, cancellationToken);
+        return ConnectAsync(source, timeout, cancellationToken);
     }
 
     /// <summary>Opens a session on another server as the rewind user.</summary>
@@ -206,13 +206,11 @@ internal sealed class ServerContext : IDisposable
         TimeSpan timeout,
         CancellationToken cancellationToken,
         int statementTimeoutMs = PostgresConnections.RemoteStatementTimeoutMs
-    ) =>
-        SqlSession.OpenAsync(
-            Connections.CreateRewindSource(server, statementTimeoutMs),
-            Clock,
-            timeout,
-            cancellationToken
-        );
+    ) => ConnectAsync(Connections.CreateRewindSource(server, statementTimeoutMs), timeout, cancellationToken);
+
+    /// <inheritdoc cref="SqlSession.OpenAsync"/>
+    public Task<SqlSession> ConnectAsync(SessionSource source, TimeSpan timeout, CancellationToken cancellationToken) =>
+        SqlSession.OpenAsync(source, Clock, timeout, cancellationToken);
 
     /// <summary>Writes the password file, and returns the connection string and environment for a tool.</summary>
     public (string Text, Dictionary<string, string> Environment) PrepareToolLogin(
