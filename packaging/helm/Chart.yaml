@@ -2,6 +2,6 @@ apiVersion: v2
 name: haagent
 description: A highly available PostgreSQL cluster, managed by HaAgent
 type: application
-version: 0.1.0
+version: 1.0.0-rc
 kubeVersion: ">=1.27.0-0"
 keywords: [postgresql, high-availability, patroni]
