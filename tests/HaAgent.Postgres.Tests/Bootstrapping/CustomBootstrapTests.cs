@@ -50,6 +50,7 @@ public class CustomBootstrapTests
     [InlineData("cp %p /source/%f", "postgresql.conf", true)]
     [InlineData("cp %p /own/%f", "postgresql.conf", false)]
     [InlineData("cp %p /own/%f", "postgresql.auto.conf", true)]
+    [Slow]
     public async Task SuspendsArchiving_WhenTheCommandIsThatOfTheSource(
         string command,
         string sourceFile,
@@ -96,6 +97,7 @@ public class CustomBootstrapTests
     }
 
     [Fact]
+    [Slow]
     public async Task WaitsForOperator_WhenRecoveryPausesAtTarget()
     {
         await using var a = await StartArchivingPrimaryAsync();
@@ -129,6 +131,7 @@ public class CustomBootstrapTests
     }
 
     [Fact]
+    [Slow]
     public async Task ReportsErrorAndCleansUp_WhenTargetIsUnreachable()
     {
         await using var a = await StartArchivingPrimaryAsync();
@@ -159,6 +162,7 @@ public class CustomBootstrapTests
     }
 
     [Fact]
+    [Slow]
     public async Task StopsServer_WhenCanceledDuringRecovery()
     {
         await using var a = await StartArchivingPrimaryAsync();

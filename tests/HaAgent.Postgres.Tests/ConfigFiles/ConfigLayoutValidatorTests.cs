@@ -45,6 +45,7 @@ public class ConfigLayoutValidatorTests
     [InlineData("postgresql.conf")]
     [InlineData("postgresql.base.conf")]
     [InlineData("custom.conf")]
+    [Slow]
     public async Task RefusesStart_WhenConfigNamesAnotherDataDirectory(string file)
     {
         var (root, otherDataDirectory) = await CreateOtherDataDirectoryAsync();

@@ -68,6 +68,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task CreatesReplica_WhenNeitherDirectoryExists()
     {
         await using var a = await CreateClusterAsync("a");
@@ -137,6 +138,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
     /// has the options of <c>pg_ctlcluster</c>.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task RecoversBeforeRewind_WhenStartedByPgCtlcluster()
     {
         await using var a = await CreateClusterAsync("a");
@@ -222,6 +224,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task SuggestsConfigDir_WhenItIsNotSet()
     {
         await using var a = await CreateClusterAsync("a");

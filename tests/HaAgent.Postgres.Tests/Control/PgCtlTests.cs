@@ -69,6 +69,7 @@ public class PgCtlTests
     [Theory]
     [InlineData("exit 1")]
     [InlineData("sleep 600")]
+    [Slow]
     public async Task ReportsPromotion_WhenWrapperFailsAfterSendingRequest(string failure)
     {
         await using var a = await StartStandbyAsync(
@@ -86,6 +87,7 @@ public class PgCtlTests
     [InlineData("fencing")]
     [InlineData("server exit")]
     [InlineData("agent restart")]
+    [Slow]
     public async Task KillsEveryProcessOfPendingPromotion(string cause)
     {
         await using var a = await StartStandbyAsync(Hang);

@@ -104,6 +104,7 @@ public partial class DivergedWalSaverTests
     [Theory]
     [InlineData(false, RewindOutcome.Done)]
     [InlineData(true, RewindOutcome.NotStarted)]
+    [Slow]
     public async Task RewindsAfterFailedSave_UnlessSaveIsRequired(bool required, RewindOutcome expected)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: WithSetting("required", required));

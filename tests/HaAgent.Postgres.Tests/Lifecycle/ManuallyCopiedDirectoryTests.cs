@@ -25,6 +25,7 @@ public class ManuallyCopiedDirectoryTests
     [Theory]
     [InlineData("postgresql.auto.conf")]
     [InlineData("postgresql.base.conf")]
+    [Slow]
     public async Task FollowsLeader_WhenFilesContainRecoveryTarget(string file)
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -98,6 +99,7 @@ public class ManuallyCopiedDirectoryTests
     }
 
     [Fact]
+    [Slow]
     public async Task Rewinds_WhenLockFileNamesLiveProcess()
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -29,6 +29,7 @@ public class PausedReplayTests
     }
 
     [Fact]
+    [Slow]
     public async Task Restarts_WhenPrimaryHasHigherLimit()
     {
         Assert.SkipWhen(PostgresInstallation.Major < 14, SkipReason);
@@ -57,6 +58,7 @@ public class PausedReplayTests
     /// neither promotes nor exits, and it rejects attempts to resume. The agent must therefore stop the server.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task DoesNotBlockPromotion_WhenPrimaryHasHigherLimit()
     {
         Assert.SkipWhen(PostgresInstallation.Major < 14, SkipReason);

@@ -109,6 +109,7 @@ public class PrimaryShutdownTests
     /// PostgreSQL itself would wait for <c>wal_sender_timeout</c> (one minute) and accept no clients in the meantime.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task TerminatesWalSender_WhenReplicaStopsReading()
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -15,6 +15,7 @@ namespace HaAgent.Postgres.Tests.Lifecycle;
 public class StandbyWithMissingWalTests
 {
     [Fact]
+    [Slow]
     public async Task StreamsAfterReload_WhenBaseBackupWalIsMissing()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -27,6 +28,7 @@ public class StandbyWithMissingWalTests
     }
 
     [Fact]
+    [Slow]
     public async Task StreamsAfterReload_WhenReplayedWalIsMissing()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -53,6 +55,7 @@ public class StandbyWithMissingWalTests
     /// rules must not replace the backup of the valid ones, or the next start would fail.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task StartsRepeatedly_WhenConfiguredHbaIsInvalid()
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -54,6 +54,7 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
+    [Slow]
     public async Task ReportsErrorAndCleansUp_WhenReplicationPasswordIsWrong()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -100,6 +101,7 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
+    [Slow]
     public async Task MovesUnfinishedClusterAside_WhenItAcceptedConnections()
     {
         await using var a = await TestServer.OpenAsync();

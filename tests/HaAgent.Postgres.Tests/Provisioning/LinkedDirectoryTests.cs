@@ -10,6 +10,7 @@ namespace HaAgent.Postgres.Tests.Provisioning;
 public class LinkedDirectoryTests
 {
     [Fact]
+    [Slow]
     public async Task MovesLinkedDirectoriesAside_WhenClusterIsRecreated()
     {
         await using var a = await TestServer.OpenAsync(change: configuration =>

@@ -87,6 +87,7 @@ public class ConfigurationApplierTests
     }
 
     [Fact]
+    [Slow]
     public async Task ReloadsServer_WhenLoginFails()
     {
         await using var a = await TestServer.StartPrimaryAsync();

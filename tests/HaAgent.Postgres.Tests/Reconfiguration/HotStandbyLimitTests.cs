@@ -13,6 +13,7 @@ namespace HaAgent.Postgres.Tests.Reconfiguration;
 public class HotStandbyLimitTests
 {
     [Fact]
+    [Slow]
     public async Task LowersLimitOnStandbyOnlyAfterPrimary()
     {
         await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: MaxConnections(120));

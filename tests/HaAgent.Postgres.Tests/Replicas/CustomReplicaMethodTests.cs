@@ -139,6 +139,7 @@ public class CustomReplicaMethodTests
     [InlineData("test -d", false, false, 2)]
     [InlineData("test ! -e", true, true, 2)]
     [InlineData("ls", true, true, 1)]
+    [Slow]
     public async Task Succeeds_WhetherCommandCreatesOrRequiresDirectory(
         string program,
         bool exists,

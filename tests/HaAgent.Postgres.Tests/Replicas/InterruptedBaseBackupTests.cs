@@ -20,6 +20,7 @@ namespace HaAgent.Postgres.Tests.Replicas;
 public class InterruptedBaseBackupTests
 {
     [Fact]
+    [Slow]
     public async Task RetriesWithoutLeftoverProcesses_WhenPgBasebackupIsKilled()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -47,6 +48,7 @@ public class InterruptedBaseBackupTests
     }
 
     [Fact]
+    [Slow]
     public async Task LeavesNothingStartable_WhenLeaderIsKilled()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -85,6 +87,7 @@ public class InterruptedBaseBackupTests
     /// pg_basebackup keeps running after the agent dies, and the next agent must find and kill that process.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task KillsOrphanedToolAndRetries_WhenAgentDies()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -124,6 +127,7 @@ public class InterruptedBaseBackupTests
 
     /// <summary>Simulates an agent that exits before it can remove the files of a failed base backup.</summary>
     [Fact]
+    [Slow]
     public async Task ClearsOnlyRecordedTablespaces_WhenNextAgentCleansUp()
     {
         await using var b = await TestServer.OpenAsync("b");

@@ -12,6 +12,7 @@ public class IdleLeaderRewindTests
     [Theory]
     [InlineData("SELECT pg_switch_wal()")]
     [InlineData("BEGIN; SELECT pg_logical_emit_message(false, '', ''); ROLLBACK")]
+    [Slow]
     public async Task BecomesConsistent_WhenLeaderWritesNothingAfter(string lastStatement)
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -21,6 +21,7 @@ public class InterruptedRewindTests
     [InlineData(
         "yes 'pg_rewind: 1/2 kB (50%) copied' | head -n 20000 >&2; echo 'pg_rewind: error: connection lost' >&2; exit 1"
     )] // The start of the output is truncated.
+    [Slow]
     public async Task RequiresReinitialization(string tool)
     {
         await using var a = await TestServer.StartPrimaryAsync();

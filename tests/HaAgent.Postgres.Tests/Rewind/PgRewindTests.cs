@@ -161,6 +161,7 @@ public class PgRewindTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Slow]
     public async Task FetchesMissingWalWithRestoreCommand(bool ranAsStandby)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: configuration =>

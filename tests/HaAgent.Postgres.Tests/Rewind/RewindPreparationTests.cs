@@ -12,6 +12,7 @@ public class RewindPreparationTests
     private const UnixFileMode ReadOnly = UnixFileMode.UserRead;
 
     [Fact]
+    [Slow]
     public async Task RewindsReadOnlyFileAndRestoresItsMode()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -52,6 +53,7 @@ public class RewindPreparationTests
     /// After a failover all clients reconnect, and the new leader may briefly have no free connection slots.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task Retries_WhenLeaderHasTooManyConnections()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -69,6 +71,7 @@ public class RewindPreparationTests
     }
 
     [Fact]
+    [Slow]
     public async Task Retries_WhenAgentCannotWriteItsFiles()
     {
         const UnixFileMode ReadAndEnter = UnixFileMode.UserRead | UnixFileMode.UserExecute;
@@ -89,6 +92,7 @@ public class RewindPreparationTests
     /// This case is likely, because a full disk is also the most common reason for the preceding crash.
     /// </summary>
     [Fact]
+    [Slow]
     public async Task Retries_WhenCrashRecoveryHasNoSpaceForWal()
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -59,6 +59,7 @@ public sealed class PostmasterLogForwarderTests : IDisposable
     [Theory]
     [InlineData("/var/tmp")]
     [InlineData("/dev/shm")]
+    [Slow]
     public async Task LosesNoLine_WhenFileIsTrimmedDuringWrites(string directory)
     {
         const int Lines = 20_000;

@@ -226,6 +226,7 @@ public class WriteProbeTests
     [InlineData("ALTER ROLE CURRENT_USER PASSWORD 'other' NOLOGIN")]
     [InlineData("ALTER ROLE ALL SET session_preload_libraries = missing")]
     [InlineData("COPY (SELECT WHERE false) TO PROGRAM 'ls base/*/pg_filenode.map | grep -v /1/ | xargs rm'")]
+    [Slow]
     public async Task Succeeds_WhenLoginsFailBecauseOfSettingsOrInOneDatabase(string cause)
     {
         await using var a = await StartAndLogInAsync();

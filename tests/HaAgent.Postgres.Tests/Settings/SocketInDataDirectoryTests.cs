@@ -14,6 +14,7 @@ public class SocketInDataDirectoryTests
     [Theory]
     [InlineData(".", StopMode.Fast)]
     [InlineData("pg_sockets", StopMode.Immediate)]
+    [Slow]
     public async Task KeepsSocketInPlaceAndRewinds(string directory, StopMode stopMode)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: SetSocketDirectory);

@@ -11,6 +11,7 @@ public class SpecialCharacterTests
     private const string SpecialText = "it's a \"100%\" \\ $HOME; `id` – ünïcödé 数据";
 
     [Fact]
+    [Slow]
     public async Task PreservesSpecialCharactersInPathsPasswordsAndParameters()
     {
         var directory = TestServer.CreateTempDirectory(" it's 100% \"ünï\"");

@@ -67,6 +67,7 @@ public class SlotWalFetcherTests
     }
 
     [Fact]
+    [Slow]
     public async Task ReportsUnavailable_WhenThePrimaryLacksTheWalToo()
     {
         await using var primary = await StartPrimaryWithSlotAsync();

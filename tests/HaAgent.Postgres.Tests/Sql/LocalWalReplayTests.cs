@@ -49,6 +49,7 @@ public class LocalWalReplayTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Slow]
     public async Task StopsReportingLocalReplay_WhenUpstreamIsAbsent(bool hasUpstream)
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -134,6 +134,7 @@ public class RemotePrimaryTests
     }
 
     [Fact]
+    [Slow]
     public async Task RewindsOnlyAfterFirstCheckpointOfRemotePrimary()
     {
         await using var a = await TestServer.StartPrimaryAsync();

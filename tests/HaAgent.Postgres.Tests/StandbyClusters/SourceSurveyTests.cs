@@ -11,6 +11,7 @@ public class SourceSurveyTests
     [Theory]
     [InlineData("off")]
     [InlineData("on")] // The shutdown checkpoint is then the first record of a segment.
+    [Slow]
     public async Task RulesOutLoss_OnlyAfterCleanShutdownOfSource(string archiveMode)
     {
         await using var source = await TestServer.StartPrimaryAsync(change: configuration =>

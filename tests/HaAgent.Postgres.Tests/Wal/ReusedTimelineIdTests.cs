@@ -14,6 +14,7 @@ namespace HaAgent.Postgres.Tests.Wal;
 public class ReusedTimelineIdTests
 {
     [Fact]
+    [Slow]
     public async Task SkipsUsedTimelineSoThatOldLeaderCanBeRewound()
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -64,6 +65,7 @@ public class ReusedTimelineIdTests
     [InlineData(false, true)] // The first records of the timelines differ.
     [InlineData(true, true)] // The first segment was recycled, so the WAL before the local end is compared.
     [InlineData(true, false)] // Nothing can be compared, but a standby is never ahead of its primary.
+    [Slow]
     public async Task DetectsDifferentTimelinesWithSameId(bool isRecycled, bool isLeaderAhead)
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -125,6 +127,7 @@ public class ReusedTimelineIdTests
     }
 
     [Fact]
+    [Slow]
     public async Task DrawsNoConclusion_WhenWalIsEncrypted()
     {
         await using var a = await TestServer.StartPrimaryAsync();

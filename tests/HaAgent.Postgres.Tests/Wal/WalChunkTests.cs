@@ -55,6 +55,7 @@ public sealed class WalChunkTests
     }
 
     [Fact]
+    [Slow]
     public async Task FormerPrimaryFollowsIdleLeader_WhenItsWalEndsWithIncompleteRecordAtSegmentBoundary()
     {
         await using var a = await TestServer.StartPrimaryAsync();

@@ -84,6 +84,7 @@ public sealed class WalEndTests
     }
 
     [Fact]
+    [Slow]
     public async Task FindsOnlyCompleteRecords_AcrossPagesAndSmallSegments()
     {
         await using var a = await TestServer.StartPrimaryAsync(
@@ -218,6 +219,7 @@ public sealed class WalEndTests
     }
 
     [Fact]
+    [Slow]
     public async Task IgnoresRecycledSegments_WithSmallSegmentsBehindSymlink()
     {
         await using var a = await TestServer.StartPrimaryAsync(
