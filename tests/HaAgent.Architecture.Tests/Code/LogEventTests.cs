@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Architecture.Tests.Sources;
+using HaAgent.Testing.Cluster;
 
 namespace HaAgent.Architecture.Tests.Code;
 
@@ -8,7 +9,10 @@ namespace HaAgent.Architecture.Tests.Code;
 public partial class LogEventTests
 {
     private static readonly IReadOnlyList<SourceFile> Files = [.. SourceFile.All.Where(file => file.IsProduct)];
-    private static readonly IReadOnlyList<(string File, int Id)> Events = [.. Files.SelectMany(FindEvents)];
+    private static readonly IReadOnlyList<(string File, int Id, string Method)> Events =
+    [
+        .. Files.SelectMany(FindEvents),
+    ];
 
     [Fact]
     public void EventsAreFound() => Assert.NotEmpty(Events);
@@ -29,14 +33,33 @@ public partial class LogEventTests
     [Fact]
     public void IdsHaveFourDigits() => Assert.All(Events, e => Assert.InRange(e.Id, 1000, 9999));
 
-    private static IEnumerable<(string File, int Id)> FindEvents(SourceFile file) =>
+    /// <summary>With a wrong or obsolete ID, an assertion that a message is never logged could not fail.</summary>
+    [Fact]
+    public void IdsOfClusterTestsAreNamedAfterTheirMessages()
+    {
+        foreach (var id in Enum.GetValues<LogId>())
+        {
+            var declaration = Assert.Single(Events, e => e.Id == (int)id);
+            Assert.EndsWith(declaration.Method, id.ToString(), StringComparison.Ordinal);
+        }
+    }
+
+    private static IEnumerable<(string File, int Id, string Method)> FindEvents(SourceFile file) =>
         Declaration()
             .Matches(file.Text)
-            .Select(match => (file.Path, int.Parse(match.Groups["id"].Value, CultureInfo.InvariantCulture)));
+            .Select(match =>
+                (
+                    file.Path,
+                    int.Parse(match.Groups["id"].Value, CultureInfo.InvariantCulture),
+                    match.Groups["method"].Value
+                )
+            );
 
     [GeneratedRegex(@"\[LoggerMessage\(")]
     private static partial Regex Attribute();
 
-    [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId\s*=\s*)?(?<id>\d+)\s*,")]
+    [GeneratedRegex(
+        @"\[LoggerMessage\(\s*(?:EventId\s*=\s*)?(?<id>\d+)\s*,(?s:.*?)partial void (?:Log(?=[A-Z]))?(?<method>\w+)"
+    )]
     private static partial Regex Declaration();
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -8,7 +9,6 @@ namespace HaAgent.EndToEnd.Tests.Availability;
 /// <summary>Damages the agent's files in strict mode, in which commits wait until the standby streams again.</summary>
 public class FileDriftTests : WriteGapTestBase
 {
-    private const string DriftMessage = "was changed or removed outside the agent";
     private const string GoodRules = "postgresql.pg_hba=[host all all 127.0.0.1/32 md5, host replication all all md5]";
     private const string BadRules = "postgresql.pg_hba=[host shop app 10.0.0.0/8 md5]";
 
@@ -66,7 +66,7 @@ public class FileDriftTests : WriteGapTestBase
             Path.Join(standby.DataDirectory, "standby.signal"),
         ];
         await Cluster.WaitForCyclesAsync(2, LongTimeout);
-        Assert.All(Cluster.Nodes, node => Assert.Equal(0, CountLogLines(node, DriftMessage)));
+        Assert.All(Cluster.Nodes, node => node.AssertNotLogged(LogId.FileDrifted));
 
         Array.ForEach(files, File.Delete);
         await Cluster.WaitForCyclesAsync(3, LongTimeout);

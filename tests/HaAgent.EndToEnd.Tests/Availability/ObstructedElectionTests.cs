@@ -24,10 +24,8 @@ public class ObstructedElectionTests : WriteGapTestBase
         Cluster.Dcs.StartAll();
         await WaitUntilWritesResumeAsync();
 
-        AssertLogged(
-            "its agent is not running, and its PostgreSQL is in recovery",
-            await AssertLeaderHasAllRowsAsync(writer)
-        );
+        var leader = await AssertLeaderHasAllRowsAsync(writer);
+        leader.AssertLogged(LogId.PeerStatus, "its PostgreSQL is in recovery");
     }
 
     [Theory]
@@ -43,7 +41,7 @@ public class ObstructedElectionTests : WriteGapTestBase
         await WaitUntilWritesResumeAsync();
 
         await Cluster.WaitForReplicasAsync(nodes - 2, LongTimeout);
-        AssertLogged("restarting PostgreSQL in place", hung);
+        hung.AssertDecided("K50", "in place");
         await AssertNoSplitBrainAsync();
     }
 

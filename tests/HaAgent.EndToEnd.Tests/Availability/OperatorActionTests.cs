@@ -68,7 +68,7 @@ public class OperatorActionTests : DataLossTestBase
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         await SwitchOverAsync();
         await SwitchOverAsync();
-        Assert.All(Cluster.Nodes, node => Assert.Equal(0, CountLogLines(node, "rule F25")));
+        Assert.All(Cluster.Nodes, node => node.AssertNotDecided("F25"));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public class OperatorActionTests : DataLossTestBase
         node.Start();
 
         await MeasureAsync("start to standby leader", () => WaitForStandbyLeaderAsync(node));
-        Assert.Equal(0, CountLogLines(node, "the DCS went back"));
+        node.AssertNotLogged(LogId.DcsRolledBack);
     }
 
     [Theory]

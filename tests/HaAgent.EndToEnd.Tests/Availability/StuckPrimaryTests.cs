@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -111,7 +112,7 @@ public class StuckPrimaryTests : WriteGapTestBase
         await WaitUntilWritesResumeAsync();
 
         Assert.Same(leader, await AssertLeaderHasAllRowsAsync(writer));
-        AssertLogged("did not accept the WAL", leader);
+        leader.AssertLogged(LogId.JobFailed, "did not accept the WAL");
     }
 
     [Fact]
@@ -125,7 +126,7 @@ public class StuckPrimaryTests : WriteGapTestBase
         await WaitUntilWritesResumeAsync();
 
         Assert.Same(leader, await AssertLeaderHasAllRowsAsync(writer));
-        AssertLogged("completing the shutdown in fast mode", leader);
+        leader.AssertDecided("K50", "fast mode");
     }
 
     private static async Task SuspendWalSenderAsync(TestNode primary)

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Doctor;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Postgres;
@@ -115,9 +116,7 @@ public sealed class CustomMethodTests : DoctorTestBase
         );
         var (a, b) = (Cluster["a"], Cluster["b"]);
         a.Start();
-        await Eventually.HoldsAsync("the recovery is paused", LongTimeout, () =>
-            a.ReadLogTail(100).Contains("The recovery is paused at its target", StringComparison.Ordinal)
-        );
+        await a.WaitForLogAsync(LongTimeout, LogId.RecoveryPaused);
         b.Start();
         await TestCluster.WaitForCyclesAsync(a, 3, LongTimeout);
         Assert.Equal(503, await a.Rest.CheckHealthAsync("/replica"));

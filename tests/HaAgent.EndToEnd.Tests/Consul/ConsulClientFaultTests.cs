@@ -25,9 +25,9 @@ public class ConsulClientFaultTests : FaultTestBase
     {
         var key = await Cluster.ReadLeaderKeyAsync();
         await GetClient(leader).KillAsync();
-        await WaitForLogLineAsync(leader, "the Consul agent is unreachable");
+        await WaitForOutageCauseAsync(leader, "agent is unreachable");
         GetClient(leader).Start();
-        await WaitForLogLineAsync(leader, "Consul is available again");
+        await WaitForNewLogAsync(leader, LogId.DcsOutageEnd);
         await AssertStaysWritableAsync(leader);
         Assert.Equal(key.Lease, (await Cluster.ReadLeaderKeyAsync()).Lease);
     }
@@ -37,7 +37,7 @@ public class ConsulClientFaultTests : FaultTestBase
     {
         await GetClient(leader).StopAsync();
         GetClient(leader).Start();
-        await WaitForLogLineAsync(leader, "set leave_on_terminate to false");
+        await WaitForNewLogAsync(leader, LogId.SessionDestroyed, "leave_on_terminate");
         await Eventually.HoldsAsync("doctor reports the fence with its cause", ReactionTimeout, async () =>
             Regex.IsMatch(
                 (await Cluster.Ctl.RunAsync(["doctor"])).Out,
@@ -50,7 +50,7 @@ public class ConsulClientFaultTests : FaultTestBase
     {
         await GetClient(leader).KillAsync();
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "the Consul agent is unreachable");
+        await WaitForOutageCauseAsync(leader, "agent is unreachable");
         GetClient(leader).Start();
     }
 
@@ -58,7 +58,7 @@ public class ConsulClientFaultTests : FaultTestBase
     {
         GetClient(leader).Freeze();
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "the Consul agent does not respond, so it is frozen");
+        await WaitForOutageCauseAsync(leader, "frozen");
         GetClient(leader).Thaw();
     }
 

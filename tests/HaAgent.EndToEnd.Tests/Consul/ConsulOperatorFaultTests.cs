@@ -41,14 +41,14 @@ public class ConsulOperatorFaultTests : FaultTestBase
         ConfigureToken(node, WrongToken);
         node.Start();
         Assert.Equal(1, await node.Agent.WaitForExitAsync(LongTimeout));
-        await WaitForLogLineAsync(node, "the ACL token is unknown");
+        Assert.Contains("the ACL token is unknown", node.ReadLogTail(), StringComparison.Ordinal);
     }
 
     private async Task ReloadWrongTokenAsync(TestNode leader)
     {
         ConfigureToken(leader, WrongToken);
         leader.Agent.Send(Signal.Hangup);
-        await WaitForLogLineAsync(leader, "the previous token stays in use");
+        await WaitForNewLogAsync(leader, LogId.NewTokenUnverified);
         await AssertStaysWritableAsync(leader);
     }
 
@@ -56,16 +56,16 @@ public class ConsulOperatorFaultTests : FaultTestBase
     {
         await Cluster.Consul.RevokeTokenAsync(_tokens[leader]);
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "put a valid token in consul.token");
+        await WaitForNewLogAsync(leader, LogId.ConsulRequestRejected, "valid token in consul.token");
         await ConfigureNewTokenAsync(leader);
         leader.Agent.Send(Signal.Hangup);
-        await WaitForLogLineAsync(leader, "Consul created session");
+        await WaitForNewLogAsync(leader, LogId.SessionCreated);
     }
 
     private async Task DestroySessionAsync(TestNode leader)
     {
         await Cluster.Dcs.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
-        await WaitForLogLineAsync(leader, "was destroyed before it could expire");
+        await WaitForNewLogAsync(leader, LogId.SessionDestroyed);
     }
 
     private async Task RestoreSnapshotAsync(TestNode formerLeader)
@@ -78,7 +78,7 @@ public class ConsulOperatorFaultTests : FaultTestBase
 
         await Cluster.Dcs.RestoreSnapshotAsync(snapshot);
 
-        await WaitForLogLineAsync(leader, "Detected that the DCS went back in time");
+        await WaitForNewLogAsync(leader, LogId.DcsRolledBack);
     }
 
     private async Task ConfigureNewTokenAsync(TestNode node)

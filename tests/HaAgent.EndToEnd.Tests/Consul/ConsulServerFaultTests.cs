@@ -34,18 +34,18 @@ public class ConsulServerFaultTests : FaultTestBase
         await Eventually.HoldsAsync("no node is writable", ReactionTimeout, async () =>
             (await Cluster.GetWritableNodesAsync()).Count == 0
         );
-        await WaitForLogLineAsync(leader, "lost their quorum");
-        await WaitForLogLineAsync(leader, "demoted self because DCS is not accessible");
+        await WaitForOutageCauseAsync(leader, "lost their quorum");
+        await WaitForDecisionAsync(leader, "X50", "demoted self");
         Cluster.Dcs.StartAll();
-        await WaitForLogLineAsync(leader, "Consul is available again");
+        await WaitForNewLogAsync(leader, LogId.DcsOutageEnd);
     }
 
     private async Task PartitionAsync(TestNode leader)
     {
         await Network.IsolateAsync(leader.Name);
         await WaitForFailoverAsync(leader);
-        await WaitForLogLineAsync(leader, "it reaches no working Consul server");
-        await WaitForLogLineAsync(leader, "the lease could not be renewed in time");
+        await WaitForOutageCauseAsync(leader, "no working Consul server");
+        await WaitForDecisionAsync(leader, "F60");
         await Network.ReconnectAsync(leader.Name);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 
 namespace HaAgent.EndToEnd.Tests.CtlCommands;
 
@@ -62,6 +63,11 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
     [Fact]
     public async Task DefersSwitchover_UntilLeaderRestartIsComplete()
     {
+        // These rules end a handover that no candidate has confirmed. Earlier tests may have caused some.
+        string[] abortRules = ["H20", "H38", "H40"];
+        int CountAborts() => abortRules.Sum(rule => Leader.FindDecisions(rule).Count());
+        var abortsBefore = CountAborts();
+
         Suspend(Leader, "walwriter");
         var restarting = Leader.Rest.PostAsync("/restart", []);
         await WaitForStateAsync(Leader, "restarting");
@@ -69,11 +75,7 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
         ResumeAll();
         Assert.Equal((200, "restarted successfully"), ToTuple(await restarting));
         Assert.Equal((200, $"Successfully switched over to \"{OtherReplica.Name}\""), await switching);
-        Assert.DoesNotContain(
-            "no candidate confirmed",
-            await File.ReadAllTextAsync(Leader.LogFile),
-            StringComparison.Ordinal
-        );
+        Assert.Equal(abortsBefore, CountAborts());
     }
 
     [Fact]

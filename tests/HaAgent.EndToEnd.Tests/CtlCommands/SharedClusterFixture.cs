@@ -17,7 +17,7 @@ public sealed class SharedClusterFixture : SharedServer<TestCluster>, IAsyncLife
     }
 
     protected override Task<TestCluster> StartAsync() =>
-        TestCluster.StartAsync(new ClusterOptions { LoopWaitSeconds = 2 });
+        TestCluster.StartAsync(new ClusterOptions { LoopWaitSeconds = 2, LogsEventIds = true });
 }
 
 [CollectionDefinition(nameof(SharedClusterFixture))]

@@ -106,7 +106,7 @@ public class CorruptDcsKeyTests : ClusterTestBase
                 await GetMetricAsync(node, "haagent_unreadable_records") == expectedCount
             );
             var log = await File.ReadAllLinesAsync(node.LogFile, TestContext.Current.CancellationToken);
-            Assert.Single(log, line => line.Contains("DCS record members/ghost is unreadable"));
+            Assert.Equal(1, node.CountLogged(LogId.RecordUnreadable, " members/ghost "));
             Assert.DoesNotContain(log, line => line.StartsWith("forged", StringComparison.Ordinal));
             Assert.Equal(200, (await node.Rest.GetAsync("/cluster")).StatusCode);
         }

@@ -84,9 +84,7 @@ public class DcsOutageTests : ClusterTestBase
     /// </summary>
     private const int MaxFailedRenewals = 20;
 
-    private static int CountFailedRenewals(TestNode leader) =>
-        File.ReadLines(leader.LogFile)
-            .Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
+    private static int CountFailedRenewals(TestNode leader) => leader.CountLogged(LogId.LeaseUnknown);
 
     [Fact]
     public async Task DoesNotInterruptWrites_WhenDcsMembersHangOneAtATime()

@@ -39,11 +39,11 @@ public class EtcdV2MigrationTests : ClusterTestBase
 
         // Without v2 keys, the agent accepts the section and uses the v3 API.
         await DeleteV2KeysAsync(etcd);
-        var noticesBefore = CountInLog(node, "accessed through etcd's v3 API");
+        var noticesBefore = node.CountLogged(LogId.ConfigurationNotice, "v3 API");
         await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        Assert.Equal(noticesBefore + 1, CountInLog(node, "accessed through etcd's v3 API"));
+        Assert.Equal(noticesBefore + 1, node.CountLogged(LogId.ConfigurationNotice, "v3 API"));
 
         // If v2 keys appear later, a restarted agent keeps managing the primary that HaAgent started.
         await SetV2KeyAsync(etcd, "leader", "x");
@@ -62,15 +62,9 @@ public class EtcdV2MigrationTests : ClusterTestBase
         File.Delete(node.DataDirectory + ".haagent-postmaster.log");
 
         // While etcd is unavailable, the agent cannot check for v2 keys, so it must not create a cluster either.
-        const string UnknownProtocolMessage = "it is unclear whether this cluster uses the etcd v2 API";
         await etcd.KillAllAsync();
         node.Start();
-        await Eventually.HoldsAsync(
-            "the agent logs what it is waiting for",
-            LongTimeout,
-            () => CountInLog(node, UnknownProtocolMessage) > 0,
-            TestContext.Current.CancellationToken
-        );
+        await node.WaitForLogAsync(LongTimeout, LogId.EtcdV2CheckWaiting);
         etcd.StartAll();
         await AssertRefusedAsync(node);
         Assert.Empty(await etcd.ReadAllAsync("/service/"));
@@ -106,9 +100,6 @@ public class EtcdV2MigrationTests : ClusterTestBase
             StringComparison.Ordinal
         );
     }
-
-    private static int CountInLog(TestNode node, string text) =>
-        File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
 
     private static JsonObject BuildEtcdSection(string name, EtcdServers etcd) =>
         new()

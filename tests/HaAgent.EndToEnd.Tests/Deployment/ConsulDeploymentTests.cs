@@ -59,7 +59,8 @@ public class ConsulDeploymentTests : ClusterTestBase
 
         await AssertNoSplitBrainAsync();
         var log = string.Join('\n', Cluster.Nodes.SelectMany(node => node.ReadAgentLog()));
-        Assert.DoesNotMatch($"{token.Secret}|{nextToken.Secret}|catalog does not list", log);
+        Assert.DoesNotMatch($"{token.Secret}|{nextToken.Secret}", log);
+        Assert.All(Cluster.Nodes, node => node.AssertNotLogged(LogId.ServiceNotInCatalog));
     }
 
     private static string ReadDocumentedPolicy()
@@ -83,17 +84,16 @@ public class ConsulDeploymentTests : ClusterTestBase
 
     private static async Task AssertRestartInPlaceKeepsServiceAsync(TestNode node)
     {
-        const string Registered = "its check is passing";
-        const string Deregistered = "Deregistered the Consul service";
         await TestCluster.WaitForCyclesAsync(node, 1, LongTimeout);
-        var (registrations, removals) = (CountLogLines(node, Registered), CountLogLines(node, Deregistered));
+        var registrations = node.CountLogged(LogId.ServiceRegistered, "passing");
+        var removals = node.CountLogged(LogId.ServiceDeregistered);
 
         Assert.True(node.Agent.Send(Signal.User2));
 
         await Eventually.HoldsAsync("the new agent registers", LongTimeout, () =>
-            CountLogLines(node, Registered) > registrations
+            node.CountLogged(LogId.ServiceRegistered, "passing") > registrations
         );
-        Assert.Equal(removals, CountLogLines(node, Deregistered));
+        Assert.Equal(removals, node.CountLogged(LogId.ServiceDeregistered));
     }
 
     private async Task AssertValidationUsesStoredTtlAsync(TestNode node)
@@ -116,9 +116,7 @@ public class ConsulDeploymentTests : ClusterTestBase
 
         (await Cluster.Ctl.RunAsync(["reload", "--force", Cluster.Scope])).EnsureSuccess();
         await Eventually.HoldsAsync("all agents use the new token", LongTimeout, () =>
-            Cluster.Nodes.All(node =>
-                node.ReadAgentLog().Any(line => line.Contains("now uses the ACL token", StringComparison.Ordinal))
-            )
+            Cluster.Nodes.All(node => node.HasLogged(LogId.NewTokenInUse))
         );
     }
 

@@ -73,8 +73,7 @@ public class NativeExecutableTests : ClusterTestBase
             CountHeartbeats() >= target
         );
 
-        int CountHeartbeats() =>
-            File.ReadLines(leader.LogFile).Count(line => line.Contains("no action. I am (", StringComparison.Ordinal));
+        int CountHeartbeats() => leader.CountLogged(LogId.Heartbeat, "no action");
     }
 
     private static double ReadResidentMebibytes(int pid)

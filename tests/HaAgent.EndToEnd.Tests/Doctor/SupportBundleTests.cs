@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Etcd;
@@ -77,11 +78,10 @@ public class SupportBundleTests : DoctorTestBase
     private static async Task PlantSecretsInLogsAsync(TestNode leader)
     {
         // Whenever the agent applies its configuration, it removes primary_conninfo from postgresql.auto.conf.
-        const string Applied = "nothing to reload";
-        var appliedCount = CountLogLines(leader, Applied);
+        var appliedCount = leader.CountLogged(LogId.NothingToReload);
         await leader.Rest.PatchConfigAsync(Json("""{"comment": "PLANTEDchange"}"""));
         await Eventually.HoldsAsync("the leader has applied the change", LongTimeout, () =>
-            CountLogLines(leader, Applied) > appliedCount
+            leader.CountLogged(LogId.NothingToReload) > appliedCount
         );
         await Eventually.HoldsAsync("the journal has the old value", LongTimeout, async () =>
             (await leader.Rest.GetAsync("/events")).Body.Contains("PLANTEDunknown", StringComparison.Ordinal)

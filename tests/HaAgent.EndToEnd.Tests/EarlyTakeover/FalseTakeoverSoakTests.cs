@@ -39,16 +39,18 @@ public class FalseTakeoverSoakTests : TakeoverTestBase
 
         await Network.StopPacketLossAsync();
         leader = (await Fixture.WaitUntilArmedAsync()).Leader;
-        var takeovers = CountLogLines("early takeover: the host of");
+
+        // The rule also logs its waits, but only a takeover is a warning.
+        var takeovers = Cluster.Nodes.Sum(node => node.FindDecisions("R39").Count(entry => entry.Level == "WARNING"));
         var promotions = await GetTimelineAsync(leader) - 1;
         var lost = await Fixture.StopWritersAndCountLostRowsAsync(leader);
         SoakReport.AddCount($"early takeovers in {seconds} s with this many restarts", restarts, takeovers, "0");
         SoakReport.AddCount("promotions for any reason", restarts, promotions, "0");
-        SoakReport.AddCount("suspicions of a host", restarts, CountLogLines("The host of "), "none");
+        SoakReport.AddCount("suspicions of a host", restarts, CountLogged(LogId.HostUnreachable), "none");
         SoakReport.AddCount(
             "times that the leader turned clients away",
             restarts,
-            CountLogLines("turns clients away"),
+            CountLogged(LogId.EarlyTakeoverLog, "turns clients away"),
             "none"
         );
         SoakReport.AddCount("acknowledged commits lost", restarts, lost, "0");

@@ -1,4 +1,5 @@
 using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
 using HaAgent.Testing.EarlyTakeover;
 using HaAgent.Testing.Processes;
 
@@ -19,8 +20,7 @@ public class LivingHostTests : TakeoverTestBase
         {
             roles = await Fixture.WaitUntilArmedAsync();
             var (leader, standby) = (roles.Leader.Name, roles.Standby.Name);
-            var suspicion = $"The host of {leader} does not respond";
-            var earlierSuspicions = CountLogLines(suspicion);
+            var earlierSuspicions = CountLogged(LogId.HostUnreachable, $" {leader} ");
             await Fixture.MoveEtcdLeaderAsync(etcdLeader);
 
             await Task.WhenAll(
@@ -29,7 +29,7 @@ public class LivingHostTests : TakeoverTestBase
             );
 
             await Eventually.HoldsAsync($"{standby} suspects {leader}", Timeout, () =>
-                CountLogLines(suspicion) > earlierSuspicions
+                CountLogged(LogId.HostUnreachable, $" {leader} ") > earlierSuspicions
             );
             await AssertNoTakeoverAsync(roles, $"a link is broken and etcd's leader is on {etcdLeader.Name}");
             await Fixture.RepairAsync();

@@ -38,7 +38,7 @@ public abstract class TakeoverTestBase : IAsyncLifetime
     {
         var skipReason = await TestNetwork.GetUnavailableReasonAsync();
         Assert.SkipWhen(skipReason is not null, skipReason ?? "");
-        _fixture = await TakeoverFixture.PrepareAsync(new() { UseFloatingIp = useFloatingIp });
+        _fixture = await TakeoverFixture.PrepareAsync(new() { UseFloatingIp = useFloatingIp, LogsEventIds = true });
     }
 
     /// <summary>Waits for the event of the leader change, asserts that it was early, and returns it.</summary>
@@ -52,11 +52,8 @@ public abstract class TakeoverTestBase : IAsyncLifetime
         return change;
     }
 
-    /// <summary>Counts the lines with the text in the logs of all agents.</summary>
-    protected int CountLogLines(string text) =>
-        Cluster
-            .Nodes.SelectMany(node => node.ReadAgentLog())
-            .Count(line => line.Contains(text, StringComparison.Ordinal));
+    /// <summary>Counts an event in the logs of all agents.</summary>
+    protected int CountLogged(LogId id, string value = "") => Cluster.Nodes.Sum(node => node.CountLogged(id, value));
 
     protected static async Task<int> GetTimelineAsync(TestNode primary) =>
         Convert.ToInt32(await primary.QueryAsync("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"), 16);

@@ -38,7 +38,7 @@ public class DamagedWalTests : DataLossTestBase
             Stopwatch.GetElapsedTime(lostAt),
             "none"
         );
-        AssertLogged("the local WAL is damaged", preferred);
+        preferred.AssertLogged(LogId.Decided, "WAL is damaged");
         await TestCluster.WaitUntilCaughtUpAsync(successor, Cluster.Nodes.Except([leader, successor]), LongTimeout);
     }
 

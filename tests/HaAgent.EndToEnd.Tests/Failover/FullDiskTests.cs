@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -121,7 +122,7 @@ public class FullDiskTests : ClusterTestBase
         }
 
         await WaitForListedProblemAsync(leader, "the inactive physical slot forgotten retains more WAL");
-        Assert.NotEqual(0, CountLogLines(leader, "slot forgotten retains more WAL"));
+        Assert.Contains(leader.ReadLog(), entry => entry.IsFinding(FindingCatalog.SlotFillsDisk, "forgotten"));
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");

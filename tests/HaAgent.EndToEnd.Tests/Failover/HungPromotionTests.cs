@@ -89,7 +89,7 @@ public class HungPromotionTests : ClusterTestBase
         await Cluster.WaitForLeaderAsync(standby, LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal(leaderKey, await Cluster.ReadLeaderKeyAsync());
-        Assert.Contains($"(rule {rule})", standby.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
+        standby.AssertDecided(rule);
         await AssertNoRowsLostAsync(writer, standby);
         await AssertNoSplitBrainAsync();
     }

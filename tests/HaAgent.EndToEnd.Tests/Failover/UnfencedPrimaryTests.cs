@@ -33,7 +33,7 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await AssertLeaderHasAllRowsAsync(writer);
         Assert.False(wasPromoted, $"A replica was promoted while {oldPrimary.Name} was writable.");
         await AssertNoRowsLostAsync(writer, replicas);
-        AssertLogged("still receiving WAL", replicas);
+        Assert.Contains(replicas, replica => replica.HasLogged(LogId.Decided, "still receiving WAL"));
     }
 
     [Fact]

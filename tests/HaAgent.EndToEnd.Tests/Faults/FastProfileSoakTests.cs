@@ -53,7 +53,7 @@ public class FastProfileSoakTests : ClusterTestBase
 
         // Every promotion starts a timeline, so this also counts a lock that has moved away and back.
         var leaderChanges = await GetTimelineAsync(await Cluster.WaitForLeaderAsync(LongTimeout)) - timeline;
-        var fences = CountLogLines("PostgreSQL must stop accepting writes");
+        var fences = CountLogged(LogId.Fencing);
         Report(restarts, leaderChanges, fences, writer.GetLongestInterruption().Duration);
         Assert.Equal((0, 0, postmaster), (leaderChanges, fences, leader.FindPostmasterPid()));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
@@ -81,10 +81,7 @@ public class FastProfileSoakTests : ClusterTestBase
         return restart;
     }
 
-    private int CountLogLines(string text) =>
-        Cluster.Nodes.Sum(node =>
-            File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal))
-        );
+    private int CountLogged(LogId id) => Cluster.Nodes.Sum(node => node.CountLogged(id));
 
     private void Report(List<EtcdRestart> restarts, int leaderChanges, int fences, TimeSpan longestGap)
     {
@@ -99,13 +96,8 @@ public class FastProfileSoakTests : ClusterTestBase
             string.Create(CultureInfo.InvariantCulture, $"{longestGap.TotalSeconds:0.00} s"),
             "none"
         );
-        SoakReport.AddCount("failsafe promises given", count, CountLogLines("stays primary in failsafe mode"), "none");
-        SoakReport.AddCount(
-            "warnings about the timing margin",
-            count,
-            CountLogLines("came close to or exceeded the margin"),
-            "none"
-        );
+        SoakReport.AddCount("failsafe promises given", count, CountLogged(LogId.PromiseGiven), "none");
+        SoakReport.AddCount("warnings about the timing margin", count, CountLogged(LogId.TimingMarginIsSmall), "none");
     }
 
     private sealed record EtcdRestart(bool IsKill, bool IsLeader);

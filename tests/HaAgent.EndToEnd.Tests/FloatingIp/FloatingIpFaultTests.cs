@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 
@@ -38,7 +39,7 @@ public class FloatingIpFaultTests : FloatingIpTestBase
 
         primary = await WaitForHolderAsync();
         await PartitionUntilTakeoverAsync(primary);
-        Assert.Equal(2, CountLogLines(primary, "Removed the floating IP address"));
+        Assert.Equal(2, primary.CountLogged(LogId.FloatingIpRemoved));
     }
 
     private async Task ConfigureAsync(TestNode primary, bool isPaused)
@@ -50,7 +51,7 @@ public class FloatingIpFaultTests : FloatingIpTestBase
 
     private async Task AssertStaysWithoutDcsAsync(TestNode primary)
     {
-        var additions = CountLogLines(primary, "Added the floating IP address");
+        var additions = primary.CountLogged(LogId.FloatingIpAdded);
         await Task.WhenAll(Cluster.Nodes.Select(node => Network.IsolateFromDcsAsync(node.Name)));
         await Eventually.AssertHoldsForAsync("the primary has both addresses", TimeSpan.FromSeconds(Ttl + 2), () =>
             Task.FromResult(Addresses.CountAddresses(primary.Name) == 2)
@@ -59,6 +60,6 @@ public class FloatingIpFaultTests : FloatingIpTestBase
         await Task.WhenAll(Cluster.Nodes.Select(node => Network.ReconnectAsync(node.Name)));
         await Cluster.WaitForCyclesAsync(2, LongTimeout);
         Assert.Same(primary, await WaitForHolderAsync());
-        Assert.Equal(additions, CountLogLines(primary, "Added the floating IP address"));
+        Assert.Equal(additions, primary.CountLogged(LogId.FloatingIpAdded));
     }
 }

@@ -10,8 +10,6 @@ namespace HaAgent.EndToEnd.Tests.FloatingIp;
 
 public class FloatingIpOperationTests : FloatingIpTestBase
 {
-    private const string Added = "Added the floating IP address";
-
     private string[] BothAddresses => [Network.FloatingAddress, Network.FloatingIPv6Address];
 
     [Fact]
@@ -35,10 +33,9 @@ public class FloatingIpOperationTests : FloatingIpTestBase
     public Task ReportsOnceThatAnAddressCannotBeAdded() =>
         RunAsync(new ClusterOptions { LoopWaitSeconds = 1 }, async () =>
         {
-            const string Ended = "The problem with the floating IP address";
             var primary = await WaitForHolderAsync();
             var (host, replica) = (Network[primary.Name], GetOther(primary));
-            var endedBefore = CountLogLines(primary, Ended);
+            var endedBefore = primary.CountLogged(LogId.FloatingIpProblemEnded);
 
             // The kernel rejects IPv6 addresses on an interface whose MTU is below 1280.
             await host.RunIpAsync("link", "add", "small0", "up", "mtu", "1279", "type", "veth");
@@ -50,13 +47,13 @@ public class FloatingIpOperationTests : FloatingIpTestBase
                 $"floating IP address: {Network.FloatingIPv6Address} cannot be managed"
             );
             await Eventually.AssertHoldsForAsync("the problem has not ended", TimeSpan.FromSeconds(2), () =>
-                Task.FromResult(CountLogLines(primary, Ended) == endedBefore)
+                Task.FromResult(primary.CountLogged(LogId.FloatingIpProblemEnded) == endedBefore)
             );
 
             await host.RunIpAsync("link", "set", "small0", "mtu", "1500");
             await WaitForAddressesAsync(primary, 1);
             await Eventually.HoldsAsync("the problem has ended", LongTimeout, () =>
-                CountLogLines(primary, Ended) == endedBefore + 1
+                primary.CountLogged(LogId.FloatingIpProblemEnded) == endedBefore + 1
             );
 
             // A replica reports the setting before a failover depends on it.
@@ -86,14 +83,14 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         await Cluster.WaitForLeaderAsync(primary, LongTimeout);
         primary.Agent.Send(Signal.User2);
         await Eventually.HoldsAsync("the agent has restarted in place", LongTimeout, () =>
-            CountLogLines(primary, " starts: member ") == 3
+            primary.CountLogged(LogId.AgentStarting) == 3
         );
         await Cluster.WaitForLeaderAsync(primary, LongTimeout);
         await TestCluster.WaitForCyclesAsync(primary, 1, LongTimeout);
 
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal("", writer.LastFailure);
-        Assert.Equal(2, CountLogLines(primary, Added));
+        Assert.Equal(2, primary.CountLogged(LogId.FloatingIpAdded));
         Assert.Equal("1", await GetMetricAsync(primary, "haagent_floating_ip_held"));
         AssertOnlyAgentHasCapabilities(primary);
     }
@@ -212,9 +209,7 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         await ReloadAsync(primary, configuration.WithFloatingIp(taken), expectedAddresses: 0);
         foreach (var address in taken)
         {
-            await Eventually.HoldsAsync($"the conflict for {address} is reported", LongTimeout, () =>
-                CountLogLines(primary, $" answers for {address}") > 0
-            );
+            await primary.WaitForLogAsync(LongTimeout, LogId.FloatingIpProblem, $"answers for {address}");
             var assigned = await Network[primary.Name].RunIpAsync("address");
             Assert.DoesNotContain($" {address}/", assigned, StringComparison.Ordinal);
         }
@@ -244,9 +239,7 @@ public class FloatingIpOperationTests : FloatingIpTestBase
         var ownAddress = replica.Configuration.Address[..^2] + "99";
         await Network[replica.Name].RunIpAsync("address", "add", ownAddress + "/32", "dev", "eth0");
         await ReloadAsync(replica, replica.Configuration.WithFloatingIp(ownAddress), expectedAddresses: 0);
-        await Eventually.HoldsAsync("the foreign address is reported", LongTimeout, () =>
-            CountLogLines(replica, $"another program has assigned {ownAddress}") > 0
-        );
+        await replica.WaitForLogAsync(LongTimeout, LogId.FloatingIpProblem, $"assigned {ownAddress}");
         Assert.Contains(ownAddress, await Network[replica.Name].RunIpAsync("address"), StringComparison.Ordinal);
 
         await replica.KillAgentAsync();

@@ -37,7 +37,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(oldLeader.Agent.Pid, Signal.Continue);
         await Cluster.WaitUntilStreamingAsync(oldLeader, LongTimeout);
-        Assert.Contains("lease guard has stopped PostgreSQL", oldLeader.ReadLogTail(500), StringComparison.Ordinal);
+        oldLeader.AssertLogged(LogId.GuardFired);
         await AssertWritableAsync(successor.Name);
         await AssertNoSplitBrainAsync();
     }
@@ -111,11 +111,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(firstGuard, signal);
         await Eventually.HoldsAsync("a new guard is running", ShortTimeout, () =>
-            FindGuardPids(leader)
-                .Any(pid =>
-                    pid != firstGuard
-                    && leader.ReadLogTail(100).Contains($"Lease guard started (pid {pid},", StringComparison.Ordinal)
-                )
+            FindGuardPids(leader).Any(pid => pid != firstGuard && leader.HasLogged(LogId.GuardStarted, $"pid {pid},"))
         );
         TestArtifacts.RecordMeasurement(
             $"time to replace the guard after the signal {signal}",
@@ -164,11 +160,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
             }
         );
         leader.Start();
-        await Eventually.HoldsAsync("the agent has found its primary", ShortTimeout, () =>
-            leader
-                .ReadLogTail(500)
-                .Contains("deadline inherited from the previous agent: False", StringComparison.Ordinal)
-        );
+        await leader.WaitForLogAsync(ShortTimeout, LogId.ServerAdopted, "previous agent: False");
         await WaitUntilPostgresHasExitedAsync(leader);
         Assert.True(
             Clock.GetElapsedTime(measuredAt) < remainingTtl,

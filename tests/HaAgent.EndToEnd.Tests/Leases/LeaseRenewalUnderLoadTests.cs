@@ -53,9 +53,7 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
             Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader"));
         }
 
-        await Eventually.HoldsAsync("the log reports the dropped records", LongTimeout, () =>
-            leader.ReadLogTail(200).Contains("QueueHandler has lost", StringComparison.Ordinal)
-        );
+        await leader.WaitForLogAsync(LongTimeout, LogId.RecordsLost);
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
         await writer.WaitForCommitAsync(LongTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);

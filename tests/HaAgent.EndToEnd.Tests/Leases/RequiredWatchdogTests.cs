@@ -41,9 +41,7 @@ public class RequiredWatchdogTests : ClusterTestBase
             && (bool?)status["watchdog_failed"] == true
             && ((string?)status["haagent"]?["may_not_lead"])?.StartsWith(reason, StringComparison.Ordinal) == true
         );
-        await Eventually.HoldsAsync("the log has the same reason", ShortTimeout, () =>
-            Node.ReadLogTail().Contains(reason, StringComparison.Ordinal)
-        );
+        await Node.WaitForLogAsync(ShortTimeout, LogId.RequiredWatchdogUnusable, reason);
         Assert.Null(await Cluster.ReadDcsKeyAsync("leader"));
 
         Fifo.Create(device);

@@ -25,11 +25,11 @@ public class InPlaceRestartTests : ClusterTestBase
 
         var file = await File.ReadAllTextAsync(leader.ConfigurationFile);
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(Cluster.Scope, "other"));
-        await SignalAndWaitForLogAsync(leader, "scope has changed in the configuration");
+        await SignalAndWaitForLogAsync(leader, LogId.AgentRestartRefused, "scope has changed");
 
         var binDirectory = leader.Configuration.BinDirectory;
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(binDirectory, "/nowhere"));
-        await SignalAndWaitForLogAsync(leader, "would not start (exit code 1): postgresql.bin_dir");
+        await SignalAndWaitForLogAsync(leader, LogId.AgentRestartRefused, "(exit code 1): postgresql.bin_dir");
 
         var endpoint = Cluster.Dcs.Endpoints[0];
         Assert.Contains(endpoint, file, StringComparison.Ordinal);
@@ -39,14 +39,14 @@ public class InPlaceRestartTests : ClusterTestBase
             Cluster.Dcs.Kind == TestDcsKind.Consul
                 ? "consul.host"
                 : $"{leader.Configuration.DcsSection.Single().Key}.hosts";
-        await SignalAndWaitForLogAsync(leader, $"{setting} has changed in the configuration");
+        await SignalAndWaitForLogAsync(leader, LogId.AgentRestartRefused, $"{setting} has changed");
 
         var alias = $"localhost:{endpoint.Split(':')[1]}";
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, alias));
         (
             await Cluster.Ctl.RunAsync(["restart", Cluster.Scope, "--scheduled", "2099-01-01", "--force"])
         ).EnsureSuccess();
-        await SignalAndWaitForLogAsync(leader, "postponed, because a restart of PostgreSQL is scheduled");
+        await SignalAndWaitForLogAsync(leader, LogId.AgentRestartPostponed, "restart of PostgreSQL is scheduled");
         Assert.Equal(1, CountStarts(leader));
 
         (await Cluster.Ctl.RunAsync(["flush", Cluster.Scope, "restart", "--force"])).EnsureSuccess();
@@ -60,13 +60,11 @@ public class InPlaceRestartTests : ClusterTestBase
         Assert.Equal(before, (leader.FindPostmasterPid(), await Cluster.ReadTenureStartAsync()));
     }
 
-    private static int CountStarts(TestNode node) => CountLogLines(node, " starts: member ");
+    private static int CountStarts(TestNode node) => node.CountLogged(LogId.AgentStarting);
 
-    private static async Task SignalAndWaitForLogAsync(TestNode node, string message)
+    private static async Task SignalAndWaitForLogAsync(TestNode node, LogId id, string cause)
     {
         Assert.True(node.Agent.Send(Signal.User2));
-        await Eventually.HoldsAsync($"the agent logs: {message}", LongTimeout, () =>
-            File.ReadAllText(node.LogFile).Contains(message, StringComparison.Ordinal)
-        );
+        await node.WaitForLogAsync(LongTimeout, id, cause);
     }
 }

@@ -32,7 +32,7 @@ public class InheritedSignalsTests : ClusterTestBase
         node.Agent.Send(Signal.Hangup);
 
         await Eventually.HoldsAsync("the agent reloads", ShortTimeout, () =>
-            CountLogLines(node, "No local configuration items changed") > 0 && File.Exists(output)
+            node.HasLogged(LogId.NothingReloaded) && File.Exists(output)
         );
         Assert.DoesNotMatch("HUP|TERM|CHLD|USR2|PIPE|XFSZ", await File.ReadAllTextAsync(output));
         Assert.Equal(0, await node.StopAsync(LongTimeout));

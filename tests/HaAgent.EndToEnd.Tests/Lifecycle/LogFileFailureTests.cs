@@ -88,6 +88,6 @@ public class LogFileFailureTests : ClusterTestBase
         && JsonNode.Parse(line) is { } json
         && (string?)json["rule_id"] == "P90"
         && (string?)json["reason_id"] == "Leading"
-        && (int?)json["event_id"] == 1001
+        && (int?)json["event_id"] == (int)LogId.Heartbeat
         && (string?)json["message"] == "no action. I am (a), the leader with the lock";
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
@@ -10,7 +11,12 @@ namespace HaAgent.EndToEnd.Tests.Lifecycle;
 public class LogMessageTests : ClusterTestBase
 {
     /// <summary>These are true of every test cluster, and are logged some seconds after its start.</summary>
-    private static readonly string[] SetupFindings = ["dcs_no_redundancy", "dcs_version", "archive_off"];
+    private static readonly FindingKind[] SetupFindings =
+    [
+        FindingCatalog.DcsNoRedundancy,
+        FindingCatalog.DcsVersion,
+        FindingCatalog.ArchiveOff,
+    ];
 
     [Fact]
     public async Task LogsNoWarning_WhenOperationsArePlanned()
@@ -32,15 +38,16 @@ public class LogMessageTests : ClusterTestBase
         }
 
         // The remaining members rightly report those that have been stopped.
-        Assert.All(Cluster.Nodes.SelectMany(ReadWarnings), line =>
-            Assert.Matches("WARNING: Finding member_missing ", line)
+        Assert.All(Cluster.Nodes.SelectMany(ReadWarnings), entry =>
+            Assert.True(entry.IsFinding(FindingCatalog.MemberMissing), entry.Message)
         );
         Assert.All(Cluster.Nodes, node => Assert.Empty(FindLines(node, "after failure")));
-        Assert.Single(FindLines(candidate, $"INFO: The leader {oldLeader.Name} has released the leader lock"));
-        Assert.Contains(FindLines(candidate, "Changed primary_conninfo"), line =>
-            line.Contains("host=", StringComparison.Ordinal)
+        AssertLoggedOnce(candidate, "INFO", LogId.LeaderReleasedLock, $" {oldLeader.Name} ");
+        Assert.Contains(candidate.ReadLog(), entry =>
+            entry.Is(LogId.ParameterChanged, "primary_conninfo")
+            && entry.Message.Contains("host=", StringComparison.Ordinal)
         );
-        Assert.InRange(FindLines(candidate, $"Status of member {oldLeader.Name}: connection refused").Count, 0, 1);
+        Assert.InRange(candidate.CountLogged(LogId.PeerStatus, $" {oldLeader.Name}: connection refused"), 0, 1);
     }
 
     [Fact]
@@ -71,7 +78,13 @@ public class LogMessageTests : ClusterTestBase
 
         node.Start(new Dictionary<string, string?> { ["KUBERNETES_SERVICE_HOST"] = null });
 
-        await WaitForLineAsync(node, "WARNING: lease guard: the OOM killer may kill the guard");
+        // The lease guard logs no event IDs.
+        await Eventually.HoldsAsync("the guard warns", LongTimeout, () =>
+            ReadWarnings(node)
+                .Any(entry =>
+                    entry.Message.StartsWith("lease guard: the OOM killer may kill", StringComparison.Ordinal)
+                )
+        );
     }
 
     [Fact]
@@ -81,14 +94,16 @@ public class LogMessageTests : ClusterTestBase
 
         leader.KillPostgres();
 
-        await WaitForLineAsync(leader, "WARNING: PostgreSQL has exited unexpectedly");
-        Assert.Single(FindLines(leader, "postmaster.pid was left behind"));
+        await leader.WaitForLogAsync(LongTimeout, LogId.PostgresExitedUnexpectedly);
+        AssertLoggedOnce(leader, "WARNING", LogId.PostgresExitedUnexpectedly, "postmaster.pid was left behind");
         await Eventually.HoldsAsync("the primary is back", LongTimeout, leader.IsWritableAsync);
 
         // The agent can start the server again before pg_ctl has seen it stopped.
         await leader.RunPgCtlAsync("stop", "-m", "fast", "--no-wait");
 
-        await WaitForLineAsync(leader, "received fast shutdown request");
+        await Eventually.HoldsAsync("the agent quotes the server log", LongTimeout, () =>
+            FindLines(leader, "received fast shutdown request").Count > 0
+        );
     }
 
     [Fact]
@@ -99,8 +114,8 @@ public class LogMessageTests : ClusterTestBase
         await oldLeader.KillHostAsync();
 
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);
-        Assert.Single(FindLines(successor, $"WARNING: The lease of the leader {oldLeader.Name} has expired"));
-        Assert.Single(FindLines(successor, $"WARNING: Failover: this node takes over from {oldLeader.Name}"));
+        AssertLoggedOnce(successor, "WARNING", LogId.LeaderLeaseExpired, $" {oldLeader.Name} ");
+        AssertLoggedOnce(successor, "WARNING", LogId.FailingOver, $" {oldLeader.Name},");
         oldLeader.Start();
         await Cluster.WaitUntilStreamingAsync(oldLeader, LongTimeout);
     }
@@ -113,20 +128,24 @@ public class LogMessageTests : ClusterTestBase
         var lostMembers = Cluster.Dcs.Members.Skip(1).ToList();
 
         await Task.WhenAll(lostMembers.Select(member => member.KillAsync()));
-        await WaitForLineAsync(leader, "demoted self because DCS is not accessible");
-        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, " is unavailable")));
+        await Eventually.HoldsAsync("the leader has demoted itself", LongTimeout, () =>
+            leader.FindDecisions("X50", "demoted self because DCS is not accessible").Any()
+        );
+        await Task.WhenAll(Cluster.Nodes.Select(node => node.WaitForLogAsync(LongTimeout, LogId.DcsOutageStart)));
         lostMembers.ForEach(member => member.Start());
-        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, $"{dcs} is available again")));
+        await Task.WhenAll(Cluster.Nodes.Select(node => node.WaitForLogAsync(LongTimeout, LogId.DcsOutageEnd, dcs)));
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
 
         foreach (var node in Cluster.Nodes)
         {
-            var report = Assert.Single(FindLines(node, " is unavailable"));
+            var report = Assert.Single(node.ReadLog(), entry => entry.Is(LogId.DcsOutageStart)).Message;
             Assert.Contains(dcs, report, StringComparison.Ordinal);
             Assert.Contains("quorum", report, StringComparison.Ordinal);
-            Assert.Empty(FindLines(node, "The watch on"));
-            Assert.Empty(FindLines(node, "Switching from etcd endpoint"));
+            node.AssertNotLogged(LogId.WatchEnded);
+            node.AssertNotLogged(LogId.WatchCrash);
+            node.AssertNotLogged(LogId.WatchAbandoned);
+            node.AssertNotLogged(LogId.EndpointSwitched);
         }
     }
 
@@ -144,16 +163,16 @@ public class LogMessageTests : ClusterTestBase
     private async Task RunCtlAsync(params string[] arguments) =>
         (await Cluster.Ctl.RunAsync(arguments)).EnsureSuccess();
 
-    private static Task WaitForLineAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"{node.Name} logs \"{text}\"", LongTimeout, () => FindLines(node, text).Count > 0);
+    private static void AssertLoggedOnce(TestNode node, string level, LogId id, string value) =>
+        Assert.Equal(level, Assert.Single(node.ReadLog(), entry => entry.Is(id, value)).Level);
 
     private static List<string> FindLines(TestNode node, string text) =>
         [.. node.ReadAgentLog().Where(line => line.Contains(text, StringComparison.Ordinal))];
 
     /// <summary>Returns the warnings and errors, except those about the test cluster's own configuration.</summary>
-    private static IEnumerable<string> ReadWarnings(TestNode node) =>
-        FindLines(node, " WARNING: ")
-            .Except(SetupFindings.SelectMany(id => FindLines(node, $"Finding {id}")))
-            .Concat(FindLines(node, " ERROR: "))
-            .Except(FindLines(node, "may revoke a lease before its TTL"));
+    private static IEnumerable<LogEntry> ReadWarnings(TestNode node) =>
+        node.ReadLog()
+            .Where(entry => entry.Level is not ("DEBUG" or "INFO"))
+            .Where(entry => !SetupFindings.Any(kind => entry.IsFinding(kind)))
+            .Where(entry => !entry.Is(LogId.DcsNotice, "etcd-io/etcd#15247"));
 }

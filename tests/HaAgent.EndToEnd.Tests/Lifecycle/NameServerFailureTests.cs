@@ -47,10 +47,12 @@ public class NameServerFailureTests : ClusterTestBase
             node.Start(wrapper: Wrapper);
         }
 
-        await WaitForLogAsync(Cluster.Nodes[0], "Connection refused");
+        await Eventually.HoldsAsync("the agent logs the socket error", LongTimeout, () =>
+            CountLogLines(Cluster.Nodes[0], "Connection refused") > 0
+        );
         WriteFile("hosts", "127.0.0.1 dcs.test a.test b.test localhost");
         var leader = await Cluster.WaitForLeaderAsync(LongTimeout);
-        await WaitForLogAsync(leader, "the DNS lookup of dcs.test is slow");
+        await leader.WaitForLogAsync(LongTimeout, LogId.DnsProblem, "dcs.test is slow");
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
 
         // The other member reaches the leader's API and server within the timeouts of these checks.
@@ -101,9 +103,6 @@ public class NameServerFailureTests : ClusterTestBase
                 },
             },
         };
-
-    private static Task WaitForLogAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"the log contains '{text}'", LongTimeout, () => CountLogLines(node, text) > 0);
 
     private void WriteFile(string name, string content) =>
         File.WriteAllText(Path.Join(Cluster.RootDirectory, name), content + "\n");

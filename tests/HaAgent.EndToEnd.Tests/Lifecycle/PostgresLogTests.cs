@@ -51,7 +51,7 @@ public class PostgresLogTests : ClusterTestBase
 
         node.Blocker.Release();
         await WaitForLineAsync(node, "LOG:  the newest line");
-        await WaitForLineAsync(node, "bytes of PostgreSQL's log were discarded");
+        await node.WaitForLogAsync(LongTimeout, LogId.PostmasterOutputDiscarded);
     }
 
     private static Task<TimeSpan> WaitForLineAsync(TestNode node, string text) =>

@@ -184,12 +184,8 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(TimeSpan.FromSeconds(15)));
         await Cluster.WaitForLeaderAsync(LongTimeout);
-        Assert.Contains(
-            "systemd kills this agent if no HA cycle completes within 15 s, which can happen with loop_wait = 10 s. "
-                + "Set WatchdogSec= of the unit to 20 s or more",
-            await File.ReadAllTextAsync(Node.LogFile, TestContext.Current.CancellationToken),
-            StringComparison.Ordinal
-        );
+        var warning = Node.ReadLog().First(entry => entry.Is(LogId.WatchdogTooShort));
+        Assert.Matches(" 15 s.* loop_wait = 10 s.* WatchdogSec=.* 20 s", warning.Message);
     }
 
     private TestNode Node => Cluster.Nodes[0];

@@ -54,7 +54,7 @@ public class CallbackScriptTests : ClusterTestBase
         await ExpectCallAsync(second, "on_role_change primary");
         await ExpectCallAsync(first, "before_stop");
         await ExpectCallAsync(first, "on_role_change replica"); // runs after on_stop has timed out
-        Assert.Contains("on_stop primary failed after", File.ReadAllText(first.LogFile), StringComparison.Ordinal);
+        first.AssertLogged(LogId.ScriptFailed, "on_stop primary");
 
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
 

@@ -102,9 +102,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
 
         node.Start();
 
-        await Eventually.HoldsAsync("the agent waits", LongTimeout, () =>
-            node.ReadLogTail().Contains("This agent joins if their lease expires", StringComparison.Ordinal)
-        );
+        await node.WaitForLogAsync(LongTimeout, LogId.NameUndecided);
         Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
         await Cluster.ExpireLeaseAsync(node);
         await Cluster.WaitForLeaderAsync(node, LongTimeout);
@@ -126,7 +124,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
             return hasExited;
         });
         Assert.Equal(1, duplicate.Agent.ExitCode);
-        Assert.Contains($"already a node named '{leader.Name}'", duplicate.ReadLogTail(), StringComparison.Ordinal);
+        duplicate.AssertLogged(LogId.NameTaken, $"'{leader.Name}'");
         Assert.Equal(postmaster, leader.FindPostmasterPid());
     }
 }

@@ -24,7 +24,7 @@ public class MemberNameConflictTests : ClusterTestBase
             other.ReadLogTail(),
             StringComparison.Ordinal
         );
-        Assert.Contains($":{leader.Configuration.RestPort}", other.ReadLogTail(), StringComparison.Ordinal);
+        other.AssertLogged(LogId.NameTaken, $":{leader.Configuration.RestPort}");
         await AssertNoSplitBrainAsync();
     }
 
@@ -42,7 +42,7 @@ public class MemberNameConflictTests : ClusterTestBase
         other.Start();
 
         Assert.Equal(1, await other.Agent.WaitForExitAsync(LongTimeout));
-        Assert.Contains("already a node named", other.ReadLogTail(), StringComparison.Ordinal);
+        other.AssertLogged(LogId.NameTaken);
         await Cluster.WaitForCyclesAsync(3, LongTimeout); // a second leader would appear in this time
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
         Assert.NotEqual(200, await other.Rest.CheckHealthAsync("/primary"));
@@ -80,7 +80,7 @@ public class MemberNameConflictTests : ClusterTestBase
         await StartWhileDcsIsSuspendedAsync(other);
 
         Assert.Equal(1, await other.Agent.WaitForExitAsync(LongTimeout));
-        Assert.Contains($":{leader.Configuration.RestPort}", other.ReadLogTail(), StringComparison.Ordinal);
+        other.AssertLogged(LogId.NameTaken, $":{leader.Configuration.RestPort}");
         Assert.Equal("t", await other.QueryAsync("SELECT pg_is_in_recovery()"));
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
         await AssertNoSplitBrainAsync();

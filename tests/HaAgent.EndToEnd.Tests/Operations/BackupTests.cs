@@ -1,4 +1,5 @@
 using HaAgent.EndToEnd.Tests.Doctor;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;
@@ -40,9 +41,7 @@ public class BackupTests : DoctorTestBase
         var node = await StartWithRepositoryAsync(nodes: 1);
         await RunAsync("edit-config --force -s haagent.backup_schedule.incr=daily", exitCode: 1, "cron expression");
         await RunAsync("edit-config --force -s 'haagent.backup_schedule.incr=0-59 * * * *'");
-        await Eventually.HoldsAsync("the backup has begun", LongTimeout * 2, () =>
-            CountLogLines(node, "back up a") > 0
-        );
+        await node.WaitForLogAsync(LongTimeout * 2, LogId.OperationProgress, "back up a");
         await node.KillAgentAsync();
         await RunAsync("edit-config --force -s haagent.backup_schedule=null");
         node.Start();

@@ -1,3 +1,4 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;
@@ -51,7 +52,7 @@ public class UpgradeResultTests : OperationsTestBase
         (await CommandRunner.RunAsync("kill", ["-USR2", $"{node.Agent.Pid}"], ShortTimeout)).EnsureSuccess();
 
         await upgrade;
-        Assert.NotEqual(0, CountLogLines(node, "postponed, because a restore or an upgrade"));
+        node.AssertLogged(LogId.AgentRestartPostponed, "upgrade");
     }
 
     [Fact]

@@ -40,13 +40,13 @@ public class FollowLeaderTests : PoolerTestBase
         await Cluster.Dcs.KillAllAsync();
         await using var follower = StartFollower(pooler);
         await Eventually.HoldsAsync("the follower runs", LongTimeout, () =>
-            follower.ReadOutputTail().Contains("follows the leader", StringComparison.Ordinal)
+            LogEntry.ReadAll(follower.Spec.LogFile).Any(entry => entry.Is(LogId.Following))
         );
         Cluster.Dcs.StartAll();
         await Cluster.Dcs.WaitUntilHealthyAsync();
         await Cluster.StartAgentsAsync();
         await Eventually.HoldsAsync("the follower has reloaded the pooler", LongTimeout, () =>
-            follower.ReadOutputTail().Contains("now points to the leader", StringComparison.Ordinal)
+            LogEntry.ReadAll(follower.Spec.LogFile).Any(entry => entry.Is(LogId.PoolerRepointed))
         );
 
         using var stop = new CancellationTokenSource();
@@ -122,6 +122,7 @@ public class FollowLeaderTests : PoolerTestBase
             new ChildProcessSpec(AgentBinaries.Agent, ["--follow-leader", FollowerFile])
             {
                 LogFile = Path.Join(Cluster.RootDirectory, "follower.log"),
+                Environment = new Dictionary<string, string?> { [LogEntry.FormatVariable] = LogEntry.Format },
             }
         );
     }

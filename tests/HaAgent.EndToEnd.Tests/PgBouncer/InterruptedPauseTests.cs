@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.PgBouncer;
@@ -67,8 +68,8 @@ public class InterruptedPauseTests(ITestOutputHelper output) : PoolerTestBase
     /// </summary>
     private async Task<TimeSpan> InterruptAsync(TestNode leader, string gate, Signal signal)
     {
-        const string ShutdownMessage = "switchover: demote: stopping";
-        var (step, shutdowns) = (Path.GetFileName(gate), CountLogLines(leader, ShutdownMessage));
+        const string ShutdownPhase = "switchover: demote: stopping";
+        var (step, shutdowns) = (Path.GetFileName(gate), leader.CountLogged(LogId.JobPhase, ShutdownPhase));
         File.Delete($"{gate}.reached");
         await File.WriteAllTextAsync(gate, "");
         await using var transaction = step == "transactions" ? await BeginLongTransactionAsync(Poolers[0]) : null;
@@ -76,7 +77,7 @@ public class InterruptedPauseTests(ITestOutputHelper output) : PoolerTestBase
         await Eventually.HoldsAsync($"the switchover has reached {step}", LongTimeout, async () => step switch
             {
                 "transactions" => await CountPausedAsync() > 0,
-                "shutdown" => CountLogLines(leader, ShutdownMessage) > shutdowns,
+                "shutdown" => leader.CountLogged(LogId.JobPhase, ShutdownPhase) > shutdowns,
                 _ => File.Exists($"{gate}.reached"),
             });
 

@@ -81,11 +81,10 @@ public abstract class PoolerTestBase : ClusterTestBase, IAsyncLifetime
 
     protected static async Task ReloadAsync(TestNode node)
     {
-        const string Message = "The local configuration has been reloaded";
-        var before = CountLogLines(node, Message);
+        var before = node.CountLogged(LogId.ConfigurationReloaded);
         node.Agent.Send(Signal.Hangup);
         await Eventually.HoldsAsync("the agent has reloaded", ShortTimeout, () =>
-            CountLogLines(node, Message) > before
+            node.CountLogged(LogId.ConfigurationReloaded) > before
         );
     }
 

@@ -19,7 +19,7 @@ public class AbandonedTimelineTests : ClusterTestBase
         (await Cluster.Ctl.RunAsync(["switchover", "--candidate", candidate.Name, "--force"])).EnsureSuccess();
 
         await Eventually.HoldsAsync("the replica is restarted", LongTimeout, () =>
-            CountLogLines(replica, "a timeline that the cluster has abandoned") > 0
+            replica.FindDecisions("W85", "abandoned").Any()
         );
         Assert.NotEqual(0, CountLogLines(replica, "is not a child of"));
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);

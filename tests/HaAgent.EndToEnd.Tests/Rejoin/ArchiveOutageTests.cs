@@ -71,7 +71,7 @@ public class ArchiveOutageTests : ClusterTestBase
         foreach (var text in texts)
         {
             await Eventually.HoldsAsync($"why and the log contain: {text}", LongTimeout, async () =>
-                CountLogLines(primary, text) > 0
+                primary.HasLogged(LogId.Finding, text)
                 && (await Cluster.Ctl.RunAsync(["why"])).Out.Contains(text, StringComparison.Ordinal)
             );
         }

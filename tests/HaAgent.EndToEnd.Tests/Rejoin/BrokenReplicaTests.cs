@@ -93,7 +93,7 @@ public class BrokenReplicaTests : DoctorTestBase
         await WaitForProblemsAsync("startup_stalled", "wal_removed");
         await WaitForListedProblemAsync(replica, "the upstream server has removed WAL");
         Assert.Equal("1", await GetMetricAsync(replica, "haagent_startup_stalled"));
-        Assert.Contains("makes no progress at the WAL segment", replica.ReadLogTail(200), StringComparison.Ordinal);
+        replica.AssertLogged(LogId.StartupStalled, "WAL segment");
 
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);

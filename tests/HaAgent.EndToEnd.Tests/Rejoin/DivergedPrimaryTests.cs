@@ -56,7 +56,7 @@ public class DivergedPrimaryTests : ClusterTestBase
             await oldPrimary.Rest.CheckHealthAsync("/replica") == 200
         );
 
-        Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
+        oldPrimary.AssertLogged(LogId.StepDone, "rewind");
         Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
         Assert.Equal("on", await successor.QueryAsync("SHOW default_transaction_read_only"));
     }
@@ -84,7 +84,7 @@ public class DivergedPrimaryTests : ClusterTestBase
         oldPrimary.Start();
         await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
 
-        Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
+        oldPrimary.AssertLogged(LogId.StepDone, "rewind");
         Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
     }
 

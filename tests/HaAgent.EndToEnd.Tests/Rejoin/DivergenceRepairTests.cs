@@ -89,11 +89,7 @@ public class DivergenceRepairTests : ClusterTestBase
         );
         await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
         Assert.Equal("t", await oldPrimary.QueryAsync("SELECT to_regclass('private') IS NULL"));
-        Assert.Contains(
-            "Error creating replica using method broken",
-            await File.ReadAllTextAsync(oldPrimary.LogFile),
-            StringComparison.Ordinal
-        );
+        oldPrimary.AssertLogged(LogId.ReplicaMethodFailed, "method broken");
         await AssertNoSplitBrainAsync();
     }
 

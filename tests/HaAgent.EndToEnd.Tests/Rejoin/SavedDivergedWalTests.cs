@@ -43,12 +43,10 @@ public class SavedDivergedWalTests : ClusterTestBase
         Assert.Equal("1", await oldPrimary.QueryAsync("SELECT count(*) FROM t"));
 
         const string Marker = "Read it with: ";
-        var line = Assert.Single(File.ReadLines(oldPrimary.LogFile), line =>
-            line.Contains(Marker, StringComparison.Ordinal)
-        );
+        var saved = Assert.Single(oldPrimary.ReadLog(), entry => entry.Is(LogId.DivergedWalSaved));
         var dump = await CommandRunner.RunAsync(
             "/bin/sh",
-            ["-c", line.Split(Marker)[1]],
+            ["-c", saved.Message.Split(Marker)[1]],
             ShortTimeout,
             unprivileged: true
         );

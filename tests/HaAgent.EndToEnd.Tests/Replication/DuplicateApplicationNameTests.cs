@@ -30,7 +30,7 @@ public class DuplicateApplicationNameTests : DataLossTestBase
             await primary.QueryAsync($"SELECT pg_terminate_backend({walsender})");
             var target = writer.AcknowledgedRows.Count + Rows;
             await Eventually.HoldsAsync("the leader reports the client or acknowledges more rows", LongTimeout, () =>
-                CountLogLines(primary, "application_name") > 0 || writer.AcknowledgedRows.Count >= target
+                primary.HasLogged(LogId.StandbyNameAmbiguous) || writer.AcknowledgedRows.Count >= target
             );
             await TestCluster.WaitForCyclesAsync(primary, 3, LongTimeout);
             Assert.False(impostor.HasExited, impostor.ReadOutputTail());
@@ -44,7 +44,7 @@ public class DuplicateApplicationNameTests : DataLossTestBase
         }
 
         await AssertLeaderHasAllRowsAsync(writer);
-        AssertLogged("application_name", primary);
+        primary.AssertLogged(LogId.StandbyNameAmbiguous);
     }
 
     private ChildProcess StartPgReceivewal(TestNode source, string applicationName)

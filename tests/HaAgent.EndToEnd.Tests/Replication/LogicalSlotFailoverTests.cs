@@ -101,10 +101,8 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         foreach (var node in Cluster.Nodes)
         {
             Assert.Equal("1", await GetMetricAsync(node, RecreatedSlotMetric));
-            Assert.Contains(
-                $"{Slot} had to be recreated on b",
-                node.ReadLogTail(int.MaxValue),
-                StringComparison.Ordinal
+            Assert.Contains(node.ReadLog(), entry =>
+                entry.Is(LogId.SlotLossUnacknowledged, Slot) && entry.Message.Contains(" b ", StringComparison.Ordinal)
             );
         }
 
@@ -250,8 +248,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         var scheduled = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a", ["scheduled_at"] = at });
         Assert.True(scheduled.StatusCode == 202, scheduled.Body);
         await Eventually.HoldsAsync("the leader refuses the scheduled switchover", LongTimeout, async () =>
-            leader.ReadLogTail(int.MaxValue).Contains("rule P71", StringComparison.Ordinal)
-            && (await Cluster.ReadDcsKeyAsync("failover"))?.Value == "{}"
+            leader.FindDecisions("P71").Any() && (await Cluster.ReadDcsKeyAsync("failover"))?.Value == "{}"
         );
         await AssertWritableAsync("a");
     }

@@ -118,9 +118,10 @@ public class LogicalSubscriptionTests : ClusterTestBase
             await Eventually.HoldsAsync($"{replica.Name} has a usable copy of the slot", LongTimeout, async () =>
                 await HasSlotAsync(replica)
                 && replica
-                    .ReadLogTail(int.MaxValue)
-                    .LastIndexOf($"Logical slot {Slot} is safe", StringComparison.Ordinal)
-                    > replica.ReadLogTail(int.MaxValue).LastIndexOf("Starting PostgreSQL", StringComparison.Ordinal)
+                    .ReadLog()
+                    .Reverse()
+                    .TakeWhile(entry => !entry.Is(LogId.PostgresStarting))
+                    .Any(entry => entry.Is(LogId.SlotCopyVerified, $" {Slot} "))
             );
         }
     }

@@ -195,15 +195,7 @@ public class SlotManagementTests : ClusterTestBase
         );
         Assert.True(patched.StatusCode == 200, patched.Body);
         await WaitForListedProblemAsync(leader, "the logical slot cdc cannot be created on this member");
-        await Eventually.HoldsAsync("the log names the plugin", ShortTimeout, () =>
-            leader
-                .ReadLogTail(100)
-                .Split('\n')
-                .Any(line =>
-                    line.Contains("do not match the slots setting", StringComparison.Ordinal)
-                    && line.Contains("not_installed", StringComparison.Ordinal)
-                )
-        );
+        await leader.WaitForLogAsync(ShortTimeout, LogId.SlotsOutOfSync, "not_installed");
     }
 
     private static async Task<int> CountSlotsAsync(TestNode node, string condition) =>

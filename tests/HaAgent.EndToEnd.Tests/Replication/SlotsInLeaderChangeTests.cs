@@ -27,13 +27,13 @@ public class SlotsInLeaderChangeTests : ClusterTestBase
         await CreateSlotsAndKillBackendAsync(primary, standby);
         await WaitForValueAsync(primary, $"{LogicalSlots} AND NOT pg_is_in_recovery()", "ignored,unlisted");
         await CreateSlotsAndKillServerAsync(primary);
-        await Eventually.HoldsAsync("the log names the slots", LongTimeout, () => CountLogLines(primary, loss) > 0);
+        await primary.WaitForLogAsync(LongTimeout, LogId.NoHandover, loss);
 
         await WaitForOutputAsync(["switchover", "--dry-run", "--force"], loss);
         var switchover = await Cluster.Ctl.RunAsync(["switchover", "--force"]);
         Assert.Contains(loss, switchover.Err, StringComparison.Ordinal);
         await Cluster.WaitForLeaderAsync(standby, LongTimeout);
-        Assert.NotEqual(0, CountLogLines(primary, $"With this leader change, replication slots {loss}"));
+        primary.AssertLogged(LogId.SlotLoss, loss);
         await WaitForOutputAsync(["events", "-f", "json"], loss);
 
         await WaitForValueAsync(primary, LogicalSlots, "ignored");

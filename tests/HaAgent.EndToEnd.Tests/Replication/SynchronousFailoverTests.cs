@@ -151,7 +151,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         await WaitForSynchronousStandbyAsync(leader);
 
         await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/sync", "nonsense");
-        await WaitForLogAsync(leader, "/sync was changed by something other than the leader");
+        await leader.WaitForLogAsync(LongTimeout, LogId.SyncEditedExternally);
         var (hanging, other) = await WaitForSynchronousStandbyAsync(leader);
 
         var receiver = int.Parse(
@@ -162,7 +162,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         // Suspend the agent too. It would report the fault before the leader notices the stall.
         LinuxProcesses.Suspend(hanging.Agent.Pid);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
-        await WaitForLogAsync(leader, $"The synchronous standby {hanging.Name} is connected but has confirmed no WAL");
+        await leader.WaitForLogAsync(LongTimeout, LogId.StandbyStalled, $" {hanging.Name} ");
         await Eventually.HoldsAsync($"{other.Name} is the synchronous standby", LongTimeout, async () =>
             await GetListedRoleAsync(other) == "Sync Standby"
         );
@@ -177,19 +177,12 @@ public class SynchronousFailoverTests : ClusterTestBase
             == true
         );
         await WaitForListedProblemAsync(leader, "synchronous_node_count is 5, but only 2");
-        await WaitForLogAsync(leader, "synchronous_node_count is 5, but only 2");
+        await leader.WaitForLogAsync(LongTimeout, LogId.TooFewStandbys, "synchronous_node_count is 5, but only 2");
         await writer.WaitForCommitAsync(ShortTimeout);
-        Assert.Single(File.ReadLines(leader.LogFile), line =>
-            line.Contains("/sync was changed by something other than the leader", StringComparison.Ordinal)
-        );
+        Assert.Equal(1, leader.CountLogged(LogId.SyncEditedExternally));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
     }
-
-    private static Task WaitForLogAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"the log of {node.Name} contains: {text}", LongTimeout, () =>
-            node.ReadLogTail(int.MaxValue).Contains(text, StringComparison.Ordinal)
-        );
 
     private async Task PatchConfigAsync(JsonObject change)
     {

@@ -10,8 +10,6 @@ namespace HaAgent.EndToEnd.Tests.Restore;
 /// </summary>
 public class DcsRepairTests : DataLossTestBase
 {
-    private const string RollbackMessage = "the DCS went back";
-
     public enum DcsFault
     {
         Wipe,
@@ -55,7 +53,7 @@ public class DcsRepairTests : DataLossTestBase
         );
         Assert.NotNull((await Cluster.ReadLeaderKeyAsync()).Lease);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
-        Assert.All(Cluster.Nodes, node => Assert.Equal(1, CountLogLines(node, RollbackMessage)));
+        Assert.All(Cluster.Nodes, node => Assert.Equal(1, node.CountLogged(LogId.DcsRolledBack)));
     }
 
     [Fact]
@@ -87,7 +85,7 @@ public class DcsRepairTests : DataLossTestBase
         Assert.Empty(await west.GetWritableNodesAsync());
         Assert.Empty(witness.GetViolations());
         await AssertNoRowsLostAsync(writer, west.Nodes);
-        Assert.All(west.Nodes, node => Assert.Equal(1, CountLogLines(node, RollbackMessage)));
+        Assert.All(west.Nodes, node => Assert.Equal(1, node.CountLogged(LogId.DcsRolledBack)));
     }
 
     /// <summary>Switches over, which gives the cluster a second timeline and therefore a <c>/history</c> key.</summary>

@@ -78,6 +78,6 @@ public class DcsRestoreTests : DataLossTestBase
         Assert.NotEqual(former.Name, leader.Name);
         Assert.InRange(await GetTimelineAsync(leader), 2, int.MaxValue);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
-        AssertLogged("the DCS went back", Cluster.Nodes);
+        Assert.Contains(Cluster.Nodes, node => node.HasLogged(LogId.DcsRolledBack));
     }
 }

@@ -61,7 +61,7 @@ public sealed class DeltaRestoreTests : DataLossTestBase
 
         Assert.Equal("after the backup", await a.QueryAsync("SELECT x FROM t"));
         Assert.Equal(0, CountLogLines(a, "pg_rewind"));
-        AssertLogged("The local WAL ends at", a);
+        a.AssertLogged(LogId.DataRolledBack);
         await AssertWritableAsync(b.Name);
     }
 

@@ -79,7 +79,12 @@ public class NewerHistoryTests : DataLossTestBase
         if (!await BecomesWritableAsync(node))
         {
             // The election waits for one ttl, so the command may time out before the promotion.
-            await Cluster.Ctl.RunAsync(["failover", "--candidate", node.Name, "--force"]);
+            var result = await Cluster.Ctl.RunAsync(["failover", "--candidate", node.Name, "--force"]);
+            var output = result.Out + result.Err;
+            Assert.True(
+                result.ExitCode == 0 || output.Contains("Failover status unknown", StringComparison.Ordinal),
+                output
+            );
         }
 
         await Cluster.WaitForLeaderAsync(node, LongTimeout);

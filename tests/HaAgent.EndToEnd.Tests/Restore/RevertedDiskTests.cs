@@ -41,6 +41,6 @@ public class RevertedDiskTests : DataLossTestBase
         Assert.Equal(standby.Name, leader.Name);
         await Cluster.WaitUntilStreamingAsync(reverted, RecoveryTimeout);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
-        AssertLogged("refusing to become primary", reverted);
+        reverted.AssertLogged(LogId.Decided, "refusing to become primary");
     }
 }

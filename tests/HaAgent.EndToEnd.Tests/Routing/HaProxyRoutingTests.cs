@@ -53,7 +53,9 @@ public sealed class HaProxyRoutingTests : ClusterTestBase
         await writer.WaitForCommitAsync(LongTimeout);
 
         Assert.Equal(0, writer.ReadOnlyFailureCount);
-        Assert.InRange(CountLogLines(first, "/nonexistent/admin.sock"), 1, 2); // once for each run of the agent
+
+        // The failure is logged once for each run of the agent.
+        Assert.InRange(first.CountLogged(LogId.HaProxyPushFailed, "/nonexistent/admin.sock"), 1, 2);
         await AssertNoSplitBrainAsync();
     }
 
@@ -83,9 +85,7 @@ public sealed class HaProxyRoutingTests : ClusterTestBase
         // The replica must read the restored keys before the primary repairs them.
         primary.Agent.Send(Signal.Stop);
         await Cluster.Dcs.RestoreSnapshotAsync(snapshot);
-        await Eventually.HoldsAsync("the replica reads the restored keys", LongTimeout, () =>
-            CountLogLines(replica, "the DCS went back in time") > 0
-        );
+        await replica.WaitForLogAsync(LongTimeout, LogId.DcsRolledBack);
         primary.Agent.Send(Signal.Continue);
         await Cluster.WaitForLeaderAsync(primary, LongTimeout);
         await TestCluster.WaitForCyclesAsync(replica, 2, LongTimeout);

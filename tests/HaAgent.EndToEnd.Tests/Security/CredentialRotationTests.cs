@@ -44,7 +44,7 @@ public class CredentialRotationTests : ClusterTestBase
         node.WriteConfiguration(node.Configuration with { LocalOverrides = CreateSettings(third) });
         node.Agent.Send(Signal.Hangup);
         await RestartDcsAsync("third");
-        Assert.Equal(0, CountLogLines(node, "a reload cannot apply"));
+        node.AssertNotLogged(LogId.ChangeNeedsRestart);
 
         JsonObject CreateSettings(TestCertificates own) =>
             new()

@@ -42,9 +42,10 @@ public class ForbiddenDcsCommandTests : ClusterTestBase
         Assert.Equal("", await node.QueryAsync("SHOW ssl_passphrase_command"));
         Assert.Contains("\"ssl_passphrase_command\": \"<masked>\"", (await node.Rest.GetAsync("/config")).Body);
 
-        await Eventually.HoldsAsync("the log names the ignored setting", ShortTimeout, () =>
-            File.ReadAllText(node.LogFile)
-                .Contains("ignoring postgresql.parameters.ssl_passphrase_command", StringComparison.Ordinal)
+        await node.WaitForLogAsync(
+            ShortTimeout,
+            LogId.DcsCommandIgnored,
+            "postgresql.parameters.ssl_passphrase_command"
         );
         Assert.DoesNotContain("hunter2", await File.ReadAllTextAsync(node.LogFile));
     }

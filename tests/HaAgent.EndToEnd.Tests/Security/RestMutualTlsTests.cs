@@ -37,11 +37,7 @@ public class RestMutualTlsTests : ClusterTestBase
         ]);
         Assert.True(switched.ExitCode == 0, switched.Err);
         await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
-        Assert.Contains(
-            "released leader key: a candidate has all WAL",
-            await File.ReadAllTextAsync(oldLeader.LogFile),
-            StringComparison.Ordinal
-        );
+        oldLeader.AssertDecided("H30");
 
         // The renewed certificate comes from another CA, so that a client can easily detect which certificate the
         // server uses.
@@ -49,7 +45,7 @@ public class RestMutualTlsTests : ClusterTestBase
         File.Copy(renewed.ServerCertificate, certificates.ServerCertificate, overwrite: true);
         File.Copy(renewed.ServerKey, certificates.ServerKey, overwrite: true);
         using var newCertificate = X509CertificateLoader.LoadCertificateFromFile(renewed.ServerCertificate);
-        await WaitForLogAsync(candidate, $"certificate with serial number {newCertificate.SerialNumber}");
+        await candidate.WaitForLogAsync(ShortTimeout, LogId.CertificateLoaded, newCertificate.SerialNumber);
         using (var oldCaClient = new RestClient(candidate.Configuration.RestPort, certificates))
         {
             Assert.Equal(0, await oldCaClient.CheckHealthAsync("/primary"));
@@ -57,17 +53,12 @@ public class RestMutualTlsTests : ClusterTestBase
 
         await File.WriteAllTextAsync(certificates.ServerCertificate, "nothing");
         candidate.Agent.Send(Signal.Hangup);
-        await WaitForLogAsync(candidate, "previous content stays in use: restapi.certfile = ");
+        await candidate.WaitForLogAsync(ShortTimeout, LogId.ChangedFileUnusable, "restapi.certfile = ");
         using var client = new RestClient(candidate.Configuration.RestPort, CombineCertificates(renewed, certificates));
         Assert.Equal(200, await client.CheckHealthAsync("/primary"));
         await AssertWritableAsync(candidate.Name);
         await AssertNoSplitBrainAsync();
     }
-
-    private static Task WaitForLogAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"the log of {node.Name} contains '{text}'", ShortTimeout, async () =>
-            (await File.ReadAllTextAsync(node.LogFile)).Contains(text, StringComparison.Ordinal)
-        );
 
     /// <summary>
     /// Returns certificate files for a client that trusts the CA of <paramref name="server"/> and presents the client

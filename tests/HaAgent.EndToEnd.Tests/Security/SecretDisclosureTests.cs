@@ -81,9 +81,7 @@ public class SecretDisclosureTests : ClusterTestBase
 
         await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/haagent/pooler_pause", PoolerPauseRecord.Write(pause));
 
-        await Eventually.HoldsAsync("the agent has handled the key", LongTimeout, () =>
-            CountLogLines(node, $"PgBouncer at {forged.LocalEndpoint}") > 0
-        );
+        await node.WaitForLogAsync(LongTimeout, LogId.PoolerNotConfigured, $"{forged.LocalEndpoint}");
         await Cluster.WaitForCyclesAsync(1, LongTimeout);
         Assert.False(forged.Pending());
     }

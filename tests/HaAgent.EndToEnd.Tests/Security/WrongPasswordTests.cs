@@ -83,10 +83,7 @@ public class WrongPasswordTests : ClusterTestBase
         Assert.DoesNotContain("secret", Node.ReadLogTail(1000), StringComparison.Ordinal);
 
         Task WaitForLoginErrorAsync() =>
-            Eventually.HoldsAsync("the agent logs that etcd rejects its login", ShortTimeout, () =>
-                Node.ReadLogTail(1000)
-                    .Contains($"etcd3.username = '{User}': etcd rejected this user name", StringComparison.Ordinal)
-            );
+            Node.WaitForLogAsync(ShortTimeout, LogId.DcsNotice, $"etcd3.username = '{User}': etcd rejected");
     }
 
     [Fact]
@@ -103,14 +100,12 @@ public class WrongPasswordTests : ClusterTestBase
         ConfigureEtcdLogin(User, NextPassword);
         Assert.True(Node.Agent.Send(Signal.Hangup));
         Assert.True(Node.Agent.Send(Signal.User2));
-        await Eventually.HoldsAsync("the agent refuses to restart", LongTimeout, () =>
-            Node.ReadLogTail(1000).Contains("etcd cannot be read at the new etcd3.password", StringComparison.Ordinal)
-        );
+        await Node.WaitForLogAsync(LongTimeout, LogId.AgentRestartRefused, "new etcd3.password");
 
         await Cluster.Etcd.ChangePasswordAsync(User, NextPassword);
         Assert.True(Node.Agent.Send(Signal.User2));
         await Eventually.HoldsAsync("the agent has started again", LongTimeout, () =>
-            Node.ReadLogTail(1000).Split(" starts: member ").Length == 3
+            Node.CountLogged(LogId.AgentStarting) == 2
         );
         await Cluster.WaitForLeaderAsync(LongTimeout);
         Assert.Equal(postmaster, Node.FindPostmasterPid());
@@ -120,8 +115,7 @@ public class WrongPasswordTests : ClusterTestBase
     [Fact]
     public async Task LogsOnceAndRecoversOnReload_WhenSuperuserPasswordIsWrong()
     {
-        const string ExpectedError =
-            "postgresql.authentication.superuser.username = 'postgres': PostgreSQL rejected the login";
+        const string Setting = "postgresql.authentication.superuser.username = 'postgres'";
         await PrepareAsync(Options);
         Node.Start();
         await Cluster.WaitForLeaderAsync(LongTimeout);
@@ -131,13 +125,11 @@ public class WrongPasswordTests : ClusterTestBase
 
         Node.WriteConfiguration(correctConfiguration with { SuperuserPassword = WrongPassword });
         Node.Start();
-        await Eventually.HoldsAsync("the agent names the setting", LongTimeout, () =>
-            Node.ReadLogTail(1000).Contains(ExpectedError, StringComparison.Ordinal)
-        );
+        await Node.WaitForLogAsync(LongTimeout, LogId.SuperuserLoginRefused, Setting);
         await Cluster.WaitForCyclesAsync(3, LongTimeout); // each cycle tries to log in again
         var log = Node.ReadLogTail(1000);
         Assert.True(Node.IsRunning, log);
-        Assert.Equal(1, log.Split(ExpectedError).Length - 1);
+        Assert.Equal(1, Node.CountLogged(LogId.SuperuserLoginRefused));
         Assert.DoesNotContain("   at ", log, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", log, StringComparison.Ordinal);
 

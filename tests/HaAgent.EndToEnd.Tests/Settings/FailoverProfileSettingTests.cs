@@ -66,7 +66,7 @@ public class FailoverProfileSettingTests : ClusterTestBase
 
         // On a busy machine, the listed warning may be that of a slow renewal.
         await WaitForListedProblemAsync(replica, "the ");
-        Assert.Contains("the HA loop was stalled for", replica.ReadLogTail(1000), StringComparison.Ordinal);
+        replica.AssertLogged(LogId.TimingMarginIsSmall, "loop was stalled");
     }
 
     private static async Task<string> GetStallCountAsync(TestNode node) =>

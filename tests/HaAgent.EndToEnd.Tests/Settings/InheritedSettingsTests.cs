@@ -33,9 +33,7 @@ public class InheritedSettingsTests : ClusterTestBase
         foreach (var warning in (string[])["ctl.ssl_timeout: is not a", "haagent.future: is not a"])
         {
             Assert.Contains(warning, edit.Err, StringComparison.Ordinal);
-            await Eventually.HoldsAsync($"the agent logs {warning}", LongTimeout, () =>
-                CountLogLines(node, warning) > 0
-            );
+            await node.WaitForLogAsync(LongTimeout, LogId.ConfigurationNotice, warning);
         }
 
         var otherCa = TestCertificates.Create(directory.GetFilePath("other")).CaCertificate;

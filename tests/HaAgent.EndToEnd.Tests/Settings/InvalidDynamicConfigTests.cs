@@ -121,7 +121,7 @@ public class InvalidDynamicConfigTests : ClusterTestBase
         foreach (var node in Cluster.Nodes)
         {
             Assert.True(node.IsRunning, node.ProcessStatus);
-            Assert.All(keys, key => Assert.Contains($"configuration: {key} = ", node.ReadLogTail(1000), Ordinal));
+            Assert.All(keys, key => node.AssertLogged(LogId.InvalidSetting, $": {key} = "));
         }
 
         await Eventually.HoldsAsync("list names the invalid settings", LongTimeout, async () =>

@@ -29,9 +29,7 @@ public class ReloadSignalTests : ClusterTestBase
         node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["postgresql"] = section } });
         node.Start();
 
-        await Eventually.HoldsAsync("the agent acts on SIGUSR2", LongTimeout, () =>
-            node.ReadAgentLog().Any(line => line.Contains("restart the agent in place", StringComparison.Ordinal))
-        );
+        await node.WaitForLogAsync(LongTimeout, LogId.AgentRestarting);
         await Cluster.WaitForLeaderAsync(node, LongTimeout);
     }
 

@@ -38,16 +38,14 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         );
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"the log of {node.Name} names the member", ShortTimeout, () =>
-                FindWarnings(node.ReadLogTail(1000)).Length > 0
-            );
+            await node.WaitForLogAsync(ShortTimeout, LogId.ShortTimingBlocked);
         }
 
         await Cluster.WaitForCyclesAsync(3, ShortTimeout);
         Assert.All(Cluster.Nodes, node =>
             Assert.Contains(
-                "peer1 is not known to run HaAgent",
-                Assert.Single(FindWarnings(node.ReadLogTail(1000))),
+                "peer1",
+                Assert.Single(node.ReadLog(), entry => entry.Is(LogId.ShortTimingBlocked)).Message,
                 StringComparison.Ordinal
             )
         );
@@ -56,7 +54,4 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         await AssertWritableAsync(leader.Name);
         await AssertNoSplitBrainAsync();
     }
-
-    private static string[] FindWarnings(string log) =>
-        [.. log.Split('\n').Where(line => line.Contains("is not known to run HaAgent", StringComparison.Ordinal))];
 }

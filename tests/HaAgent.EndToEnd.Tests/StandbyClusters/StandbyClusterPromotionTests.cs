@@ -39,7 +39,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
 
         Assert.True(await standby.IsWritableAsync());
         Assert.Equal("t", await standby.QueryAsync($"SELECT count(*) = {Rows} FROM t"));
-        Assert.Contains("Job ended: receiving the remaining WAL", standby.ReadLogTail(200), StringComparison.Ordinal);
+        standby.AssertLogged(LogId.JobEnded, "receiving the remaining WAL");
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
 
         Assert.True(await standby.IsWritableAsync());
         Assert.Equal("0", await standby.QueryAsync("SELECT count(*) FROM t"));
-        Assert.Contains("commits may be lost", standby.ReadLogTail(200), StringComparison.Ordinal);
+        standby.AssertLogged(LogId.JobFailed, "commits may be lost");
     }
 
     private static async Task WriteUnsentRowsAsync(TestNode source)

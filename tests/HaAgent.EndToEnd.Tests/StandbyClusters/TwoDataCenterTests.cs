@@ -263,7 +263,7 @@ public class TwoDataCenterTests : ClusterTestBase
         await RunCtlAsync(west, "promote-cluster", "west", "--accept-data-loss");
         await west.WaitForLeaderAsync(survivor, ShortTimeout);
         Assert.Equal("kept", await survivor.QueryAsync("SELECT what FROM later"));
-        Assert.Contains("commits may be lost", survivor.ReadLogTail(200), StringComparison.Ordinal);
+        survivor.AssertLogged(LogId.JobFailed, "commits may be lost");
 
         lost.Start();
         await west.WaitUntilStreamingAsync(lost, LongTimeout);
@@ -322,7 +322,7 @@ public class TwoDataCenterTests : ClusterTestBase
         );
         await west["x"].QueryAsync("CREATE TABLE later ()");
         await TestCluster.WaitUntilCaughtUpAsync(west["x"], [await WaitForStandbyLeaderAsync(Cluster)], LongTimeout);
-        Assert.Equal(0, CountLogLines(demoted, "promoted self"));
+        demoted.AssertNotDecided("R20"); // the promotion
     }
 
     private Task<TestCluster> StartStandbyClusterAsync(TestNode remote) =>

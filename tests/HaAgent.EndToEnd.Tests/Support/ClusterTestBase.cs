@@ -54,14 +54,14 @@ public abstract class ClusterTestBase : IAsyncLifetime
             Assert.Skip(skipReason);
         }
 
-        _clusters.Add(await TestCluster.StartAsync(options));
+        _clusters.Add(await TestCluster.StartAsync(options with { LogsEventIds = true }));
         return await _clusters[^1].WaitForLeaderAsync(ShortTimeout);
     }
 
     /// <summary>Starts the DCS and writes the configuration files, but starts no agent.</summary>
     protected async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
-        _clusters.Add(await TestCluster.PrepareAsync(options));
+        _clusters.Add(await TestCluster.PrepareAsync(options with { LogsEventIds = true }));
         return _clusters[^1];
     }
 
@@ -125,6 +125,7 @@ public abstract class ClusterTestBase : IAsyncLifetime
             .Split(' ')[^1];
 
     /// <summary>Counts the matching lines of the agent's output, which includes PostgreSQL's log.</summary>
+    /// <remarks>For a message of the agent itself, use <see cref="LogAssertions"/>.</remarks>
     protected static int CountLogLines(TestNode node, string text) =>
         File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
 

@@ -58,9 +58,6 @@ public abstract class DataLossTestBase : ClusterTestBase
             CultureInfo.InvariantCulture
         );
 
-    protected static void AssertLogged(string text, params IEnumerable<TestNode> anyOf) =>
-        Assert.True(anyOf.Any(node => CountLogLines(node, text) > 0), $"No log line contains \"{text}\".");
-
     protected static async Task RunCtlAsync(TestCluster cluster, params string[] arguments)
     {
         var result = await cluster.Ctl.RunAsync(arguments);

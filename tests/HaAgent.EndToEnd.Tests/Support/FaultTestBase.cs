@@ -21,7 +21,7 @@ public abstract class FaultTestBase : ClusterTestBase, IAsyncLifetime
     protected static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
 
     private TestNetwork? _network;
-    private Dictionary<TestNode, int> _linesBeforeFault = [];
+    private Dictionary<TestNode, int> _entriesBeforeFault = [];
 
     protected TestNetwork Network => _network!;
 
@@ -78,7 +78,7 @@ public abstract class FaultTestBase : ClusterTestBase, IAsyncLifetime
             TimeSpan.FromMilliseconds(20)
         );
         await writer.WaitForCommitAsync(LongTimeout);
-        _linesBeforeFault = Cluster.Nodes.ToDictionary(node => node, node => node.ReadAgentLog().Count());
+        _entriesBeforeFault = Cluster.Nodes.ToDictionary(node => node, node => node.ReadLog().Count);
         var started = TimeProvider.System.GetTimestamp();
 
         await using var answers = new AnswerWitness(Cluster.Ctl, writer);
@@ -109,12 +109,23 @@ public abstract class FaultTestBase : ClusterTestBase, IAsyncLifetime
         Assert.Empty(Cluster.Witness.GetViolations());
     }
 
-    /// <summary>Waits for a line that contains the text, among those that a node has logged since the fault.</summary>
-    protected Task WaitForLogLineAsync(TestNode node, string text) =>
-        Eventually.HoldsAsync($"{node.Name} logs \"{text}\"", ReactionTimeout, () =>
-            node.ReadAgentLog()
-                .Skip(_linesBeforeFault.GetValueOrDefault(node))
-                .Any(line => line.Contains(text, StringComparison.Ordinal))
+    /// <summary>Waits until a node has logged an event since the fault began.</summary>
+    protected Task WaitForNewLogAsync(TestNode node, LogId id, string value = "") =>
+        WaitForNewEntryAsync(node, $"{id} {value}", entry => entry.Is(id, value));
+
+    /// <summary>Waits until a node has logged a decision of a rule since the fault began.</summary>
+    protected Task WaitForDecisionAsync(TestNode node, string rule, string value = "") =>
+        WaitForNewEntryAsync(node, $"rule {rule} {value}", LogAssertions.MatchDecision(rule, value));
+
+    /// <summary>Waits until a node has logged the cause of a DCS outage, as the first cause or a later one.</summary>
+    protected Task WaitForOutageCauseAsync(TestNode node, string cause) =>
+        WaitForNewEntryAsync(node, $"an outage with the cause \"{cause}\"", entry =>
+            entry.Is(LogId.DcsOutageStart, cause) || entry.Is(LogId.DcsOutageReminder, cause)
+        );
+
+    private Task<TimeSpan> WaitForNewEntryAsync(TestNode node, string description, Func<LogEntry, bool> isExpected) =>
+        Eventually.HoldsAsync($"{node.Name} logs {description}", ReactionTimeout, () =>
+            node.ReadLog().Skip(_entriesBeforeFault.GetValueOrDefault(node)).Any(isExpected)
         );
 
     protected Task WaitForFailoverAsync(TestNode leader) =>

@@ -175,11 +175,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
         Assert.True(response.StatusCode == 503, $"{response.StatusCode} {response.Body}");
         await Cluster.WaitForLeaderAsync(oldLeader, LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
-        Assert.Contains(
-            "PostgreSQL did not shut down cleanly",
-            await File.ReadAllTextAsync(oldLeader.LogFile),
-            StringComparison.Ordinal
-        );
+        oldLeader.AssertDecided("H40", "did not shut down cleanly");
 
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);

@@ -40,7 +40,7 @@ public class ZooKeeperFaultTests : FaultTestBase
         await RunFaultAsync("the quorum is lost", async leader =>
         {
             await Task.WhenAll(Cluster.Dcs.Members.Take(2).Select(server => server.KillAsync()));
-            await WaitForLogLineAsync(leader, "demoted self because DCS is not accessible");
+            await WaitForDecisionAsync(leader, "X50", "demoted self");
             Cluster.Dcs.StartAll();
         });
         await RunFaultAsync("the session is closed", async _ =>

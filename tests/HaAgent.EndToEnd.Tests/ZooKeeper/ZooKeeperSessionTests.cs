@@ -1,5 +1,6 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.ZooKeeper;
 
@@ -26,9 +27,9 @@ public class ZooKeeperSessionTests : ClusterTestBase
         var session = (await Cluster.ReadDcsKeyAsync($"members/{standby.Name}"))!.Lease;
         var sync = await Cluster.ReadDcsKeyAsync("sync");
 
-        var ticks = CountLogLines(standby, "no action");
+        var ticks = standby.CountLogged(LogId.Heartbeat, "no action");
         await Eventually.HoldsAsync("three ticks pass", LongTimeout, () =>
-            CountLogLines(standby, "no action") >= ticks + 3
+            standby.CountLogged(LogId.Heartbeat, "no action") >= ticks + 3
         );
 
         Assert.Equal(session, (await Cluster.ReadDcsKeyAsync($"members/{standby.Name}"))?.Lease);
@@ -41,13 +42,16 @@ public class ZooKeeperSessionTests : ClusterTestBase
         var leader = await StartAsync(new() { Nodes = 2, Dcs = TestDcsKind.ZooKeeper });
         var standby = Cluster.Nodes.Single(node => node != leader);
         var linesBefore = standby.ReadAgentLog().Count();
+        var entriesBefore = standby.ReadLog().Count;
 
         await leader.KillHostAsync();
         await Cluster.Dcs.RevokeLeaseAsync(await Cluster.ReadLeaderKeyAsync());
         await Cluster.WaitForLeaderAsync(standby, LongTimeout);
 
         var lines = standby.ReadAgentLog().Skip(linesBefore).ToList();
-        Assert.Contains(lines, line => line.Contains("did not release the lock", StringComparison.Ordinal));
+        Assert.Contains(standby.ReadLog().Skip(entriesBefore), entry =>
+            entry.Is(LogId.LeaseNotHeld, $"{leader.Name} did not release")
+        );
         Assert.True(lines.Count < 60, string.Join('\n', lines));
     }
 }

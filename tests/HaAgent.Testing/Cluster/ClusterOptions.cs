@@ -79,6 +79,9 @@ public sealed record ClusterOptions
     /// <summary>The executable of another agent, such as Patroni, or null for HaAgent.</summary>
     public string? AgentProgram { get; init; }
 
+    /// <summary>Whether the agents log event IDs, which <see cref="TestNode.ReadLog"/> requires.</summary>
+    public bool LogsEventIds { get; init; }
+
     /// <summary>Whether the agents can be blocked with <see cref="AgentBlocker"/>.</summary>
     public bool CanBlockAgents { get; init; }
 

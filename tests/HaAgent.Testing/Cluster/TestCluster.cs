@@ -515,7 +515,10 @@ public sealed class TestCluster : IAsyncDisposable
             directory,
             _options.CanBlockAgents,
             _options.AgentProgram
-        );
+        )
+        {
+            LogsEventIds = _options.LogsEventIds,
+        };
     }
 
     private async Task<JsonNode?> ReadRenewalAsync() =>

@@ -52,6 +52,9 @@ public sealed partial class TestNode : IAsyncDisposable
     /// </summary>
     public string? AgentProgram { get; set; }
 
+    /// <inheritdoc cref="ClusterOptions.LogsEventIds"/>
+    public bool LogsEventIds { get; init; }
+
     public string Name => Configuration.Name;
     public string DataDirectory => Configuration.DataDirectory;
     public string ConfigurationFile => Path.Combine(RootDirectory, "haagent.yml");
@@ -134,6 +137,7 @@ public sealed partial class TestNode : IAsyncDisposable
                     {
                         ["RUNTIME_DIRECTORY"] = Configuration.RunDirectory,
                         ["HOME"] = RootDirectory,
+                        [LogEntry.FormatVariable] = LogsEventIds ? LogEntry.Format : null,
                         ["NOTIFY_SOCKET"] = environment?.GetValueOrDefault("NOTIFY_SOCKET"),
                     },
                 }
@@ -307,6 +311,12 @@ public sealed partial class TestNode : IAsyncDisposable
         using var process = System.Diagnostics.Process.GetProcessById(Agent.Pid);
         return process.TotalProcessorTime;
     }
+
+    /// <summary>Returns the log records of all runs of the agent, oldest first.</summary>
+    public IReadOnlyList<LogEntry> ReadLog() =>
+        LogsEventIds
+            ? LogEntry.ReadAll(LogFile)
+            : throw new InvalidOperationException($"The agent of {Name} was not set up to log event IDs.");
 
     /// <summary>Returns the agent's own lines of <see cref="LogFile"/>, which also contains PostgreSQL's log.</summary>
     public IEnumerable<string> ReadAgentLog() =>
