@@ -105,6 +105,7 @@ nav:
       - Logging: reference/logs.md
       - Findings: reference/findings.md
       - Decision rules: reference/rules.md
+      - Versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md
       - Glossary: reference/glossary.md
       - Changelog: CHANGELOG.md
