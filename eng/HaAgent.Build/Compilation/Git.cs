@@ -11,6 +11,10 @@ internal static class Git
     public static Task<string> DescribeHeadAsync(CancellationToken cancellation) =>
         TryRunAsync(["describe", "--tags", "--long", "--always", "--match", "v[0-9]*"], cancellation);
 
+    /// <summary>Returns the nearest release tag before this commit, or an empty string.</summary>
+    public static Task<string> FindEarlierReleaseAsync(CancellationToken cancellation) =>
+        TryRunAsync(["describe", "--tags", "--abbrev=0", "--match", "v[0-9]*", "HEAD^"], cancellation);
+
     /// <summary>Returns the time of the commit, or the current time if there is no commit.</summary>
     public static async Task<DateTimeOffset> GetCommitTimeAsync(CancellationToken cancellation)
     {

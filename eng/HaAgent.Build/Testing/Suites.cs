@@ -130,13 +130,15 @@ internal static class Suites
     public static TestSuite FullSimulation { get; } =
         Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
 
-    /// <summary>Returns <see cref="Clusters"/> with the programs for a major upgrade, if they are available.</summary>
+    /// <summary>Returns <see cref="Clusters"/> with the programs for the upgrades, if they are available.</summary>
     public static async Task<TestSuite> PrepareClustersAsync(TestSummary summary, CancellationToken cancellation)
     {
         await summary.SkipIfUnavailableAsync("Patroni", PatroniDownload.EnsureAsync(cancellation));
         var download = PostgresVersions.GetUpgradeEnvironmentAsync(cancellation);
         var variables = await summary.SkipIfUnavailableAsync("major upgrade", download) ?? [];
-        return Clusters with { Environment = Clusters.Environment.SetItems(variables) };
+        var earlier = await summary.SkipIfUnavailableAsync("earlier build", EarlierBuild.GetAsync(cancellation));
+        var suite = Clusters with { Environment = Clusters.Environment.SetItems(variables) };
+        return suite.WithVariable(EarlierBuild.Variable, earlier ?? "");
     }
 
     /// <summary>Returns a suite that also tests the amd64 <c>.deb</c> files in <c>artifacts/packages</c>.</summary>

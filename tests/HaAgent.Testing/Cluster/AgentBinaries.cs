@@ -60,6 +60,21 @@ public static class AgentBinaries
             ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
             : new[] { file, file + "-guard" }.Where(File.Exists);
 
+    /// <summary>
+    /// Returns the directory with the executables of an earlier version, which may be native or managed. Returns null
+    /// if <c>HAAGENT_TEST_EARLIER_BUILD</c> is not set.
+    /// </summary>
+    public static string? FindEarlierBuild()
+    {
+        if (Environment.GetEnvironmentVariable("HAAGENT_TEST_EARLIER_BUILD") is not { Length: > 0 } directory)
+        {
+            return null;
+        }
+
+        SetRuntimeVariables();
+        return directory;
+    }
+
     private static bool IsManaged(string program) => File.Exists(program + ".dll");
 
     private static string? FindInEnvironment(string variable) =>
@@ -88,6 +103,12 @@ public static class AgentBinaries
     /// </summary>
     private static string PrepareManaged(string project, string name)
     {
+        SetRuntimeVariables();
+        return MakeAccessible(FindBuildOutput(project, name));
+    }
+
+    private static void SetRuntimeVariables()
+    {
         Environment.SetEnvironmentVariable("DOTNET_ROOT", RuntimeRoot.Value);
         Environment.SetEnvironmentVariable("DOTNET_ROOT_X64", RuntimeRoot.Value);
 
@@ -99,7 +120,6 @@ public static class AgentBinaries
 
         // A process that is killed would leave its debugger pipes in /tmp.
         Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics", "0");
-        return MakeAccessible(FindBuildOutput(project, name));
     }
 
     /// <summary>

@@ -1,0 +1,193 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Versions;
+
+/// <summary>Checks the promises of docs/reference/versions.md with the executables of an earlier build.</summary>
+public class AgentUpgradeTests : ClusterTestBase
+{
+    private const string Slot = "archive";
+
+    private static ClusterOptions Options =>
+        new()
+        {
+            LoopWaitSeconds = 2,
+            WitnessCommitsLocally = true,
+            DcsOverrides = new JsonObject
+            {
+                ["synchronous_mode"] = true,
+                ["synchronous_mode_strict"] = true,
+                ["failsafe_mode"] = true,
+                ["slots"] = new JsonObject { [Slot] = new JsonObject { ["type"] = "physical" } },
+            },
+        };
+
+    [Fact]
+    public async Task UpgradesUnderLoadAndReturnsToTheEarlierBuild()
+    {
+        var directory = AgentBinaries.FindEarlierBuild();
+        Assert.SkipWhen(directory is null, "HAAGENT_TEST_EARLIER_BUILD is not set. ./build.sh e2e sets it.");
+        var earlier = await DescribeAsync(Path.Join(directory, "haagent"), Path.Join(directory, "haagentctl"));
+        var current = await DescribeAsync(AgentBinaries.Agent, AgentBinaries.Ctl);
+        Assert.NotEqual(earlier.Version, current.Version);
+
+        var leader = await StartClusterAsync(earlier);
+        var standby = (await WaitForSyncStandbysAsync(1))[0];
+        var drained = Cluster.Nodes.Single(node => node != leader && node != standby);
+        await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(10));
+        await RunCtlAsync(earlier, "drain", drained.Name, "--drain-time", "0", "--force");
+
+        // Each version hands over to the other one, at the request of the other version's haagentctl.
+        List<TimeSpan> upgradeGaps = [await ReplaceAgentAsync(standby, current, writer)];
+        await SwitchOverAsync(current, standby, writer);
+        await SwitchOverAsync(earlier, leader, writer);
+        upgradeGaps.Add(await ReplaceAgentAsync(drained, current, writer));
+        upgradeGaps.Add(await ReplaceAgentAsync(leader, current, writer));
+        await AssertStateKeptAndUndrainAsync(current, drained);
+
+        // The current version writes all records again, so that the earlier one has to read them.
+        await RunCtlAsync(current, "drain", drained.Name, "--drain-time", "0", "--force");
+        await SwitchOverAsync(current, standby, writer);
+        (leader, standby) = (standby, leader);
+        TimeSpan[] returnGaps =
+        [
+            await ReplaceAgentAsync(leader, earlier, writer),
+            await ReplaceAgentAsync(standby, earlier, writer),
+            await ReplaceAgentAsync(drained, earlier, writer),
+        ];
+        await SwitchOverAsync(earlier, standby, writer);
+        await AssertStateKeptAndUndrainAsync(earlier, drained);
+
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+        TestArtifacts.RecordMeasurement($"write gap of the upgrade from {earlier.Version}", upgradeGaps.Max(), "none");
+        TestArtifacts.RecordMeasurement($"write gap of the return to {earlier.Version}", returnGaps.Max(), "none");
+    }
+
+    private static async Task<Executables> DescribeAsync(string agent, string ctl)
+    {
+        var result = (await CommandRunner.RunAsync(agent, ["--version"], LongTimeout)).EnsureSuccess();
+        return new(agent, ctl, Version: result.Out.Split(' ', StringSplitOptions.TrimEntries)[1]);
+    }
+
+    /// <summary>Installs a build at the agent's path, and unlinks the old executables as a package does.</summary>
+    /// <remarks>
+    /// The path is a link to a new directory, because a managed agent loads its libraries for as long as it runs.
+    /// </remarks>
+    private static void Install(TestNode node, Executables build)
+    {
+        var directory = TempDirectory.CreateIn(node.RootDirectory, $"programs-{Guid.NewGuid():N}");
+        foreach (var file in AgentBinaries.GetProgramFiles(build.Agent))
+        {
+            File.Copy(file, Path.Join(directory, Path.GetFileName(file)));
+        }
+
+        node.AgentProgram = Path.Join(node.RootDirectory, "haagent");
+        if (new FileInfo(node.AgentProgram).LinkTarget is { } previous)
+        {
+            Array.ForEach([node.AgentProgram, previous, previous + "-guard"], File.Delete);
+        }
+
+        File.CreateSymbolicLink(node.AgentProgram, Path.Join(directory, "haagent"));
+    }
+
+    private static async Task WaitUntilRunningAsync(TestNode node, Executables build)
+    {
+        await Eventually.HoldsAsync($"{node.Name} reports version {build.Version}", LongTimeout, async () =>
+            await node.Rest.GetStatusAsync() is { } status
+            && (string?)status["haagent"]?["version"] == build.Version
+            && (string?)status["state"] == "running"
+        );
+        var installed = new FileInfo(node.AgentProgram!).LinkTarget;
+        Assert.Equal(installed, FindExecutable(node.Agent.Pid));
+        await Eventually.HoldsAsync($"the only lease guard of {node.Name} is the installed one", LongTimeout, () =>
+            node.FindGuards() is [var guard]
+            && Path.GetDirectoryName(FindExecutable(guard.Pid)) == Path.GetDirectoryName(installed)
+        );
+
+        static string? FindExecutable(int pid) => new FileInfo($"/proc/{pid}/exe").LinkTarget;
+    }
+
+    private static async Task<HashSet<string>> ReadEventIdsAsync(TestNode node) =>
+        [.. (await node.Rest.GetAsync("/events")).Json["events"]!.AsArray().Select(entry => $"{entry!["id"]}")];
+
+    private async Task<TestNode> StartClusterAsync(Executables build)
+    {
+        await PrepareAsync(Options);
+        foreach (var node in Cluster.Nodes)
+        {
+            Install(node, build);
+        }
+
+        await Cluster.StartAgentsAsync();
+        await Task.WhenAll(Cluster.Nodes.Select(node => WaitUntilRunningAsync(node, build)));
+        return await Cluster.WaitForLeaderAsync(LongTimeout);
+    }
+
+    /// <summary>Restarts an agent in place with another build, and returns the longest gap between commits.</summary>
+    private async Task<TimeSpan> ReplaceAgentAsync(TestNode node, Executables build, WriterClient writer)
+    {
+        var events = await ReadEventIdsAsync(node);
+        Assert.NotEmpty(events);
+        var start = (await writer.WaitForCommitAsync(LongTimeout)).AcknowledgedAt;
+        var before = (node.FindPostmasterPid(), await Cluster.ReadTenureStartAsync(), writer.FailureCount);
+
+        Install(node, build);
+        Assert.True(node.Agent.Send(Signal.User2));
+        await WaitUntilRunningAsync(node, build);
+        await Cluster.WaitForCyclesAsync(2, LongTimeout);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        Assert.Equal(before, (node.FindPostmasterPid(), await Cluster.ReadTenureStartAsync(), writer.FailureCount));
+        Assert.Superset(events, await ReadEventIdsAsync(node));
+        foreach (var member in Cluster.Nodes)
+        {
+            Assert.Equal("0", await GetMetricAsync(member, "haagent_unreadable_records"));
+        }
+
+        return writer.GetLongestInterruption(start).Duration;
+    }
+
+    private async Task SwitchOverAsync(Executables ctl, TestNode candidate, WriterClient writer)
+    {
+        var previous = await Cluster.WaitForLeaderAsync(LongTimeout);
+        var why = JsonNode.Parse(await RunCtlAsync(ctl, "why", "--format", "json"))!;
+        Assert.Equal([candidate.Name], why["successors"]!.AsArray().Select(name => $"{name}"));
+
+        await RunCtlAsync(ctl, "switchover", "--candidate", candidate.Name, "--force");
+
+        await Cluster.WaitForLeaderAsync(candidate, LongTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await Eventually.HoldsAsync($"{previous.Name} is the synchronous standby", LongTimeout, async () =>
+            await previous.Rest.CheckHealthAsync("/sync") == 200
+        );
+        await writer.WaitForRowsAsync(20, LongTimeout);
+    }
+
+    private async Task AssertStateKeptAndUndrainAsync(Executables ctl, TestNode drained)
+    {
+        foreach (var node in Cluster.Nodes)
+        {
+            var query = $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}'";
+            Assert.Equal("1", await node.QueryAsync(query));
+        }
+
+        Assert.Equal(200, await drained.Rest.CheckHealthAsync("/health"));
+        Assert.Equal(503, await drained.Rest.CheckHealthAsync("/replica"));
+        await RunCtlAsync(ctl, "undrain", drained.Name, "--force");
+        await Eventually.HoldsAsync($"{drained.Name} serves reads again", LongTimeout, async () =>
+            await drained.Rest.CheckHealthAsync("/replica") == 200
+        );
+    }
+
+    private async Task<string> RunCtlAsync(Executables build, params string[] arguments)
+    {
+        string[] commandLine = [build.Ctl, "-c", Cluster.Nodes[0].ConfigurationFile, .. arguments];
+        return (await CommandRunner.RunAsync("setsid", commandLine, LongTimeout)).EnsureSuccess().Out;
+    }
+
+    private sealed record Executables(string Agent, string Ctl, string Version);
+}
