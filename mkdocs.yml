@@ -14,7 +14,6 @@ theme:
   icon:
     logo: material/database-sync
   features:
-    - navigation.sections
     - navigation.top
     - search.highlight
   palette:
@@ -42,9 +41,10 @@ markdown_extensions:
   - toc:
       permalink: true
 
-# Every page must be listed here. The hooks add the pages in the root of the repository, and expand "adr".
+# Every page for users must be listed here, and every page for contributors in docs/develop/index.md. The hooks check
+# that, and add the pages in the root of the repository.
 nav:
-  - Home: README.md
+  - Home: index.md
   - Get started:
       - Overview: start/overview.md
       - Installation: start/installation.md
@@ -63,28 +63,33 @@ nav:
       - PgBouncer and pgBackRest: deploy/pgbouncer-pgbackrest.md
       - Consul and a floating IP address: deploy/consul-floating-ip.md
       - TLS everywhere: deploy/tls.md
-  - Operate:
-      - Routine operations: operate/operations.md
-      - Rollouts and host maintenance: operate/runbooks.md
-      - Major upgrades: operate/major-upgrade.md
-      - Explain decisions: operate/why.md
+  - Diagnose a problem:
       - Troubleshooting: operate/troubleshooting.md
       - Check the cluster with doctor: operate/doctor.md
+      - Explain decisions: operate/why.md
+      - DCS outages: operate/etcd-outages.md
+  - Monitor:
       - Monitoring: operate/monitoring.md
       - Events and webhooks: operate/events.md
       - Web page: operate/web.md
+      - Many clusters on one etcd: operate/fleet.md
+  - Maintain:
+      - Routine operations: operate/operations.md
+      - Rollouts and host maintenance: operate/runbooks.md
+      - Major upgrades: operate/major-upgrade.md
+      - Change the DCS: operate/change-dcs.md
+  - Back up and restore:
+      - Backups: operate/backup.md
+      - Point-in-time restore: operate/point-in-time-restore.md
+      - Other restores: operate/restore.md
+  - Plan for failures:
+      - Guarantees and limitations: safety/guarantees.md
       - Automatic failover: operate/failover.md
       - Early takeover: operate/early-takeover.md
       - Synchronous replication: operate/synchronous-replication.md
       - Replication slots: operate/replication-slots.md
-      - Standby clusters: operate/standby-clusters.md
       - Several data centers: operate/sites.md
-      - Backups: operate/backup.md
-      - Point-in-time restore: operate/point-in-time-restore.md
-      - Other restores: operate/restore.md
-      - DCS outages: operate/etcd-outages.md
-      - Change the DCS: operate/change-dcs.md
-      - Many clusters on one etcd: operate/fleet.md
+      - Standby clusters: operate/standby-clusters.md
   - Configure:
       - Configuration files: configure/configuration-files.md
       - PostgreSQL parameters: configure/postgresql-parameters.md
@@ -109,14 +114,5 @@ nav:
       - Benchmarks: reference/benchmarks.md
       - Glossary: reference/glossary.md
       - Changelog: CHANGELOG.md
-  - Safety:
-      - Guarantees and limitations: safety/guarantees.md
-      - Argument: safety/argument.md
-      - Measurements: safety/measurements.md
-  - Develop:
-      - Contributing: CONTRIBUTING.md
-      - Architecture: develop/architecture.md
-      - Invariants: develop/invariants.md
-      - Simulation: develop/simulation.md
       - Report a vulnerability: SECURITY.md
-      - Design decisions: adr
+  - For contributors: develop/index.md

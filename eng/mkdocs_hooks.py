@@ -4,6 +4,7 @@ The pages are written for GitHub: they link to files outside of docs/, and they 
 the width of its marker. A warning from these hooks fails "mkdocs build --strict".
 """
 
+import json
 import logging
 import os
 import re
@@ -13,6 +14,7 @@ from mkdocs.structure.files import File
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
+CONTRIBUTOR_INDEX = DOCS / "develop/index.md"
 RELATIVE_LINK = re.compile(r"\[(?P<text>[^\[\]]*)\]\((?P<path>[^):#\s]+)(?P<anchor>#[^)\s]*)?\)")
 LIST_MARKER = re.compile(r" *(-|\d+\.) ")
 
@@ -20,15 +22,15 @@ log = logging.getLogger("mkdocs.hooks")
 
 
 def on_config(config):
-    """Generates the same heading anchors as GitHub, and expands the directories in the navigation."""
+    """Generates the same heading anchors as GitHub."""
     config["mdx_configs"]["toc"]["slugify"] = lambda text, _: re.sub(r"[^\w -]", "", text).replace(" ", "-").lower()
-    config["nav"] = expand_directories(config["nav"])
 
 
 def on_files(files, config):
     """Adds the pages in the root of the repository, and every source file that a page links to."""
     for page in ROOT.glob("*.md"):
-        files.append(create_file(page, config))
+        if is_root_page(page):
+            files.append(create_file(page, config))
 
     pages = [Path(page.abs_src_path) for page in files.documentation_pages()]
     targets = {resolve(link, page) for page in pages for link in RELATIVE_LINK.finditer(page.read_text("utf-8"))}
@@ -38,10 +40,10 @@ def on_files(files, config):
 
 
 def on_nav(nav, config, files):
-    listed = {page.file.src_path for page in nav.pages}
+    listed = {page.file.src_path for page in nav.pages} | get_contributor_pages()
     for page in files.documentation_pages():
         if page.src_path not in listed:
-            log.warning("%s is missing from the nav section of mkdocs.yml.", page.src_path)
+            log.warning("%s is listed neither in mkdocs.yml nor in docs/develop/index.md.", page.src_path)
 
 
 def on_page_markdown(markdown, page, config, files):
@@ -54,17 +56,39 @@ def on_page_markdown(markdown, page, config, files):
         path = os.path.relpath(get_site_path(target), os.path.dirname(page.file.src_path) or ".")
         return f"[{link['text']}]({path}{link['anchor'] or ''})"
 
+    if Path(page.file.abs_src_path).resolve() == CONTRIBUTOR_INDEX:
+        markdown = read_contributor_index()
+
     return "\n".join(indent_lists(RELATIVE_LINK.sub(rewrite, markdown).split("\n")))
 
 
-def expand_directories(entry):
-    if isinstance(entry, list):
-        return [expand_directories(item) for item in entry]
-    if isinstance(entry, dict):
-        return {title: expand_directories(item) for title, item in entry.items()}
-    if (DOCS / entry).is_dir():
-        return [get_site_path(page) for page in sorted((DOCS / entry).glob("*.md"))]
-    return entry
+def on_post_build(config):
+    """Removes the pages for contributors from the search index, where they would outnumber the pages for users."""
+    excluded = {page.removesuffix(".md") + ".html" for page in get_contributor_pages()}
+    file = Path(config["site_dir"], "search/search_index.json")
+    index = json.loads(file.read_text("utf-8"))
+    index["docs"] = [entry for entry in index["docs"] if entry["location"].partition("#")[0] not in excluded]
+    file.write_text(json.dumps(index), "utf-8")
+
+
+def read_contributor_index():
+    """Returns the index for contributors, with a list of the ADRs in place of the link to their directory."""
+    items = []
+    for record in sorted(DOCS.glob("adr/*.md")):
+        title = record.read_text("utf-8").splitlines()[0].removeprefix("# ")
+        items.append(f"- [{title}](../adr/{record.name})")
+
+    return CONTRIBUTOR_INDEX.read_text("utf-8").replace("- [Architecture decision records](../adr)", "\n".join(items))
+
+
+def get_contributor_pages():
+    links = RELATIVE_LINK.finditer(read_contributor_index())
+    return {get_site_path(resolve(link, CONTRIBUTOR_INDEX)) for link in links}
+
+
+def is_root_page(file):
+    # MkDocs would write the README to index.html, over the home page.
+    return file.parent == ROOT and file.suffix == ".md" and file.name != "README.md"
 
 
 def resolve(link, page):
@@ -74,7 +98,7 @@ def resolve(link, page):
 def get_site_path(file):
     if file.is_relative_to(DOCS):
         return str(file.relative_to(DOCS))
-    if file.parent == ROOT and file.suffix == ".md":
+    if is_root_page(file):
         return file.name
     # With this suffix, a browser displays the file instead of downloading it.
     return f"source/{file.relative_to(ROOT)}.txt"
