@@ -24,19 +24,12 @@
 
 - name: Delete the data
   when: haagent_delete_data != '' and 'haagent' in _haagent_leaving_record.components
-  vars:
-    _haagent_directories: >-
-      {{ [_haagent_leaving_record.fixed.haagent_data_dir, _haagent_leaving_record.fixed.haagent_wal_dir | default('')] | select | list }}
   block:
-    - name: Find the files that the agent keeps next to the data
-      ansible.builtin.find:
-        paths: "{{ _haagent_directories | map('dirname') | unique | list }}"
-        patterns: "{{ _haagent_directories | map('basename') | product(['.haagent-*', '.failed', '.orphaned-*']) | map('join') | list }}"
-        file_type: any
-      register: _haagent_siblings
+    - name: Find the data
+      ansible.builtin.import_tasks: find_data.yml
 
     - name: Delete the data directory and the WAL
       ansible.builtin.file:
         path: "{{ item }}"
         state: absent
-      loop: "{{ _haagent_directories + _haagent_siblings.files | default([]) | map(attribute='path') | list }}"
+      loop: "{{ _haagent_found_data.results | default([]) | map(attribute='files', default=[]) | flatten | map(attribute='path') | list }}"

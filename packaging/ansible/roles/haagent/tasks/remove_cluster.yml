@@ -70,9 +70,13 @@
   when: _haagent_has_records | bool
 
 - name: Look for data that remains
-  ansible.builtin.stat:
-    path: "{{ _haagent_leaving_record.fixed.haagent_data_dir | default(_haagent_data_dir) }}"
-  register: _haagent_remaining_data
+  ansible.builtin.import_tasks: find_data.yml
+
+- name: Note the directories that remain
+  ansible.builtin.set_fact:
+    _haagent_remaining_data: >-
+      {{ _haagent_found_data.results | map(attribute='files', default=[]) | flatten
+         | rejectattr('isreg') | map(attribute='path') | sort }}
 
 - name: Show the result # noqa: run-once[task]
   ansible.builtin.debug:
@@ -80,7 +84,7 @@
       {% if not _haagent_has_records | bool %}No host of this inventory has been set up, so nothing was removed.
       {% elif ansible_check_mode %}The checks have passed. Nothing was removed.
       {% else %}The cluster {{ haagent_cluster }} is removed. The packages and the backups remain.
-      {% for host in ansible_play_hosts if hostvars[host]._haagent_remaining_data.stat.exists %}{{ host }} still has
-      its data, in {{ hostvars[host]._haagent_remaining_data.stat.path }}.
+      {% for host in ansible_play_hosts if hostvars[host]._haagent_remaining_data %}{{ host }} still has
+      data in {{ hostvars[host]._haagent_remaining_data | join(', ') }}.
       {% else %}No host has a data directory any more.{% endfor %}{% endif %}
   run_once: true
