@@ -3,19 +3,30 @@ using HaAgent.Build.Common;
 namespace HaAgent.Build.Processes;
 
 /// <summary>Runs a program in a new network namespace, which has only a loopback interface.</summary>
+/// <remarks>
+/// The mounts are private too. The kernel removes everything when the last process exits, even if a test was killed.
+/// </remarks>
 internal static class PrivateNetwork
 {
-    // A test may create further namespaces. Their names are files in /run/netns, so that directory is private too. The
-    // kernel then removes all namespaces and mounts when the last process exits, even if the test was killed.
     private const string Setup = """
-        ip link set lo up && mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && exec "$@"
+        ip link set lo up
+
+        # A test may create further namespaces, whose names are files in this directory.
+        mkdir -p /run/netns
+        mount -t tmpfs tmpfs /run/netns
+
+        # No name server is reachable. An unknown name must fail as unknown, not with a temporary error.
+        sed 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf >"$HAAGENT_TEST_ROOT/nsswitch.conf"
+        mount --bind "$HAAGENT_TEST_ROOT/nsswitch.conf" /etc/nsswitch.conf
+
+        exec "$@"
         """;
 
     public static Invocation Wrap(Invocation invocation) =>
         invocation with
         {
             Program = "unshare",
-            Arguments = ["--net", "--mount", "sh", "-c", Setup, "sh", invocation.Program, .. invocation.Arguments],
+            Arguments = ["--net", "--mount", "sh", "-ec", Setup, "sh", invocation.Program, .. invocation.Arguments],
         };
 
     /// <summary>Returns whether this user may create the namespaces. Usually only root may.</summary>

@@ -11,12 +11,12 @@ namespace HaAgent.Build.Testing;
 internal sealed record ClusterTestGroup(string Name, IReadOnlyList<string> Classes, bool RunsAlone)
 {
     /// <summary>Groups the tests that the xUnit.net runner prints for <c>-list full/json</c>.</summary>
-    /// <returns>The groups with the most tests first, so that no long group starts last.</returns>
+    /// <returns>The groups by name, which separates the CPU-bound classes of one namespace.</returns>
     public static IReadOnlyList<ClusterTestGroup> Parse(string json) =>
         [
             .. from test in JsonNode.Parse(json)!.AsArray()
             group test by GetTrait(test, "SharedCluster") ?? GetClass(test).Split('.')[^1] into tests
-            orderby tests.Count() descending, tests.Key
+            orderby tests.Key
             select new ClusterTestGroup(
                 tests.Key,
                 [.. tests.Select(GetClass).Distinct()],

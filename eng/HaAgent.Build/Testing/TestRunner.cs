@@ -123,7 +123,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
     private async Task<IReadOnlyList<ClusterTestGroup>> ListGroupsAsync(TestSuite suite)
     {
         await using var scope = new ProcessScope();
-        string[] arguments = ["-noLogo", "-noColor", "-preEnumerateTheories", "-list", "full/json", .. suite.Arguments];
+        string[] arguments = ["-noLogo", "-noColor", "-list", "full/json", .. suite.Arguments];
         var list = new Invocation(Paths.GetExecutable($"tests/{suite.Project}"), arguments);
         return ClusterTestGroup.Parse(await scope.RunQuietlyAsync(list, cancellation));
     }
