@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
@@ -92,13 +94,17 @@ internal static class StatusDocument
             ["commits_wait"] = status.AreCommitsBlocked
                 ? "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on"
                 : null,
-            ["replica_created"] = status.View?.State.Server.HasCreatedReplica,
+            ["replica_created"] = status.View is { } view ? HasCreatedReplica(view) : null,
             ["copied_bytes"] = node.Reading.CopiedBytes?.Value,
             ["base_backup"] = node.Reading.BaseBackup is var (done, total)
                 ? new JsonObject { ["done_bytes"] = done.Value, ["total_bytes"] = total.Value }
                 : null,
         }.WithoutNulls();
     }
+
+    /// <remarks>The job of a base backup also starts the server, and records its result only after that.</remarks>
+    private static bool HasCreatedReplica(NodeView view) =>
+        view.State.Server.HasCreatedReplica || (view.Job?.Spec is JobSpec.BaseBackup && view.Postgres.IsRunning);
 
     /// <summary>Returns the configured failover profile and the values that are in force on this member.</summary>
     private static JsonObject BuildTiming(NodeStatus status)

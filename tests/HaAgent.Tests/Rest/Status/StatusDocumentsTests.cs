@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Node;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Rest.Status;
+using HaAgent.Tests.Records;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Status;
@@ -34,6 +37,28 @@ public class StatusDocumentsTests
                 + "\"retry_timeout\": 10, \"failsafe_mode\": false}}}",
             (await api.SendAsync("GET", "/")).Body
         );
+    }
+
+    [Theory]
+    [InlineData(true, true, true)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    public async Task ReportsCreatedReplica_WhenItsFirstStartHasBegun(bool hasJob, bool isRunning, bool isCreated)
+    {
+        var node = new NodeWithRecords("b");
+        if (!isRunning)
+        {
+            node.Stop(losesData: true).RunUntilStable();
+        }
+
+        var job = new JobView(1, new JobSpec.BaseBackup(null, IsSourceLeader: true), default, default, null, false);
+        var view = node.View with { Job = hasJob ? job : null };
+        var status = NodeStatusBuilder.Replica(TestApiServer.Clock) with { View = view };
+        await using var api = await TestApiServer.StartAsync(status);
+
+        var document = JsonNode.Parse((await api.SendAsync("GET", "/patroni")).Body)!;
+
+        Assert.Equal(isCreated, (bool?)document["haagent"]!["replica_created"]);
     }
 
     [Fact]
