@@ -40,8 +40,9 @@ internal static partial class LoopLog
     [LoggerMessage(
         EventId = 1008,
         Level = LogLevel.Information,
-        Message = "Found PostgreSQL running as {Role}. It will be fenced unless its leader lock is confirmed within "
-            + "{Within:0.0} s (deadline inherited from the previous agent: {HasPredecessor})"
+        Message = "Found PostgreSQL running as {Role}. Unless the cluster is paused, it will be fenced if its "
+            + "leader lock is not confirmed within {Within:0.0} s "
+            + "(deadline inherited from the previous agent: {HasPredecessor})"
     )]
     public static partial void Adopted(ILogger logger, string role, double within, bool hasPredecessor);
 
