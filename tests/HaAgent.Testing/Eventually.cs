@@ -12,7 +12,7 @@ namespace HaAgent.Testing;
 public static class Eventually
 {
     private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     /// <summary>Waits until <paramref name="condition"/> is true.</summary>

@@ -52,7 +52,7 @@ internal static class Suites
     public static TestSuite Clusters { get; } =
         NativeEndToEnd.WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class-", name })) with
         {
-            ParallelClusters = 6,
+            ParallelClusters = Math.Min(2 * Environment.ProcessorCount, 8),
             Timeout = TimeSpan.FromMinutes(45),
         };
 

@@ -114,7 +114,8 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
 
     private async Task<TestNode> StartMemberAsync(string name, JsonObject? standbyCluster)
     {
-        var parameters = new JsonObject { ["archive_mode"] = "on", ["wal_retrieve_retry_interval"] = "200ms" };
+        // The agent recognizes the end of the archive by this wait, which PostgreSQL skips if an attempt takes longer.
+        var parameters = new JsonObject { ["archive_mode"] = "on", ["wal_retrieve_retry_interval"] = "2s" };
         var dcs = new JsonObject { ["postgresql"] = new JsonObject { ["parameters"] = parameters } };
         if (standbyCluster is not null)
         {
