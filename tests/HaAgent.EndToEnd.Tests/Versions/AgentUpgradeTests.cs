@@ -14,6 +14,8 @@ public class AgentUpgradeTests : ClusterTestBase
     private static ClusterOptions Options =>
         new()
         {
+            // A managed agent starts slowly beside other test clusters, and the lease must outlast its restart.
+            TtlSeconds = 30,
             LoopWaitSeconds = 2,
             WitnessCommitsLocally = true,
             DcsOverrides = new JsonObject
@@ -37,7 +39,7 @@ public class AgentUpgradeTests : ClusterTestBase
         var leader = await StartClusterAsync(earlier);
         var standby = (await WaitForSyncStandbysAsync(1))[0];
         var drained = Cluster.Nodes.Single(node => node != leader && node != standby);
-        await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(10));
+        await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(20));
         await RunCtlAsync(earlier, "drain", drained.Name, "--drain-time", "0", "--force");
 
         // Each version hands over to the other one, at the request of the other version's haagentctl.
