@@ -162,7 +162,9 @@ public class AgentUpgradeTests : ClusterTestBase
         await RunCtlAsync(ctl, "switchover", "--candidate", candidate.Name, "--force");
 
         await Cluster.WaitForLeaderAsync(candidate, LongTimeout);
-        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await Eventually.HoldsAsync("both replicas stream, including the drained one", LongTimeout, async () =>
+            await candidate.QueryAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "2"
+        );
         await Eventually.HoldsAsync($"{previous.Name} is the synchronous standby", LongTimeout, async () =>
             await previous.Rest.CheckHealthAsync("/sync") == 200
         );
