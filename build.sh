@@ -105,6 +105,17 @@ need_packaging_tools() {
   [[ $* == *--format* && $* != *ansible* ]] || need ansible-core ansible-galaxy
 }
 
+need_release_tools() {
+  need_packaging_tools
+  need_documentation_tools
+  need apt-utils apt-ftparchive
+  need buildah buildah
+  need createrepo-c createrepo_c
+  need gpg gpg
+  need gpg-agent gpg-agent
+  need gpgv gpgv
+}
+
 need_systemd_host() {
   need debootstrap debootstrap
   need systemd-container systemd-nspawn
@@ -112,7 +123,7 @@ need_systemd_host() {
 
 need_package_test_tools() {
   need_systemd_host
-  need_packaging_tools
+  need_release_tools
   need lintian lintian
   need patchelf patchelf
   need qemu-user-static qemu-aarch64-static
@@ -179,6 +190,7 @@ find_missing_packages() {
     *' --help '* | *' -h '*) ;;
     'test --all '* | 'e2e '* | 'integration '* | 'mutants '* | *zookeeper*) need_zookeeper ;;&
     'package '*) need_packaging_tools "$@" ;;
+    'release '*) need_release_tools ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
     'test-ansible '*) need_linker && need_cluster && need_ansible_tools ;;

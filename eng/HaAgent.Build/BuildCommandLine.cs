@@ -53,6 +53,8 @@ internal static class BuildCommandLine
                     NativePrograms.PublishAsync(TargetArchitecture.Amd64, idlePriority: false, cancellation)
                 ),
             PackageVerb.Create(cancellation),
+            ReleaseVerb.Create(cancellation),
+            AuditVerb.Create(cancellation),
             CreateFilteredVerb(
                 "test-deployments",
                 "Test the reference deployments, the container image and the .deb on whole hosts. Needs root.",
@@ -70,7 +72,7 @@ internal static class BuildCommandLine
             ),
             CreateFilteredVerb(
                 "test-packages",
-                "Test the files in artifacts/packages. Needs root.",
+                "Test the files in artifacts/packages, and a release with a throwaway key. Needs root and micromamba.",
                 suites.PackagesAsync
             ),
             CreateVerb("docs", "Build the documentation site into artifacts/site.")

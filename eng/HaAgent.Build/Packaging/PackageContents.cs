@@ -149,7 +149,7 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
 
               * See /usr/share/doc/{MainPackage}/NEWS.gz.
 
-             -- {Release.Maintainer}  {date}
+             -- {release.Maintainer}  {date}
 
             """;
         tree.AddCompressed($"usr/share/doc/{package}/changelog.gz", changelog);

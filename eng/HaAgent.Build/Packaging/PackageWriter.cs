@@ -5,9 +5,14 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Packaging;
 
-/// <summary>Creates the package files in <c>artifacts/packages</c>, each with the tool of its format.</summary>
+/// <summary>Creates the package files in a directory, each with the tool of its format.</summary>
 /// <remarks>The file names have the semantic version, because GitHub renames a release file with a tilde.</remarks>
-internal sealed class PackageWriter(Release release, ProcessScope scope, CancellationToken cancellation)
+internal sealed class PackageWriter(
+    Release release,
+    string directory,
+    ProcessScope scope,
+    CancellationToken cancellation
+)
 {
     public Task WriteMainPackageAsync(PackageFormat format, NativeBuild build)
     {
@@ -32,7 +37,7 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
     }
 
     /// <summary>Writes the Ansible collection, with the deb and RPM packages that have been written so far.</summary>
-    public Task WriteCollectionAsync()
+    public async Task WriteCollectionAsync()
     {
         var tree = CreateTree();
         foreach (var file in Paths.GetSourceFiles("packaging/ansible"))
@@ -40,21 +45,25 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
             tree.AddFile(Path.GetRelativePath(Path.Join(Paths.Packaging, "ansible"), file), file);
         }
 
-        foreach (
-            var file in Directory.GetFiles(Paths.Packages).Where(file => Path.GetExtension(file) is ".deb" or ".rpm")
-        )
+        foreach (var file in Directory.GetFiles(directory).Where(file => Path.GetExtension(file) is ".deb" or ".rpm"))
         {
             tree.AddFile($"roles/haagent/files/{Path.GetFileName(file)}", file);
+        }
+
+        if (release.Key is { } key)
+        {
+            tree.AddFile($"roles/haagent/files/{SigningKey.PublicFileName}", key.PublicFile);
+            await key.SignAsync(Checksums.Write(Path.Join(tree.Root, "roles/haagent/files")));
         }
 
         tree.AddFile("CHANGELOG.md", Path.Join(Paths.Root, "CHANGELOG.md"));
         tree.AddFile("LICENSE", Path.Join(Paths.Root, "LICENSE"));
         var manifest = release.ReadTemplate("ansible/galaxy.yml");
-        tree.AddText("galaxy.yml", manifest.Replace("version: 1.0.0", $"version: {release.Version}"));
+        tree.AddText("galaxy.yml", manifest.Replace("version: 1.0.0-rc", $"version: {release.Version}"));
 
         // Ansible refuses to run in a locale with another encoding.
-        string[] build = ["ansible-galaxy", "collection", "build", tree.Root, "--output-path", Paths.Packages];
-        return RunAsync("env", ["LC_ALL=C.UTF-8", .. build]);
+        string[] build = ["ansible-galaxy", "collection", "build", tree.Root, "--output-path", directory];
+        await RunAsync("env", ["LC_ALL=C.UTF-8", .. build]);
     }
 
     private PackageTree CreateTree() => new(Path.Join(scope.Directory, Path.GetRandomFileName()));
@@ -77,7 +86,7 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
             tree.AddExecutable($"DEBIAN/{Path.GetFileName(script)}", script);
         }
 
-        var output = Path.Join(Paths.Packages, $"{package}_{release.Version}_{architecture}.deb");
+        var output = Path.Join(directory, $"{package}_{release.Version}_{architecture}.deb");
         return RunAsync("dpkg-deb", "--root-owner-group", "-Zxz", "--build", tree.Root, output);
     }
 
@@ -103,11 +112,12 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
             .Replace("@LICENSES@", string.Join(" AND ", licenses));
         var specFile = tree.Root + ".spec";
         await File.WriteAllTextAsync(specFile, spec, cancellation);
+        var fileName = $"{package}-{release.Version}-1.{architecture}.rpm";
         string[] macros =
         [
             $"_topdir {tree.Root}.build",
-            $"_rpmdir {Paths.Packages}",
-            $"_rpmfilename {package}-{release.Version}-1.{architecture}.rpm",
+            $"_rpmdir {directory}",
+            $"_rpmfilename {fileName}",
             "_binary_payload w6.xzdio",
             "_buildhost localhost",
             "_build_id_links none",
@@ -119,6 +129,10 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
         ];
         var defines = macros.SelectMany(macro => new[] { "--define", macro });
         await RunAsync("rpmbuild", ["-bb", "--target", $"{architecture}-linux", .. defines, specFile]);
+        if (release.Key is { } key)
+        {
+            await key.SignRpmAsync(Path.Join(directory, fileName));
+        }
     }
 
     private Task WriteArchiveAsync(PackageTree tree, NativeBuild build)
@@ -127,14 +141,7 @@ internal sealed class PackageWriter(Release release, ProcessScope scope, Cancell
         Directory.Move(tree.Root, Path.Join(scope.Directory, name));
         return RunAsync(
             "tar",
-            [
-                "--create",
-                "--gzip",
-                "--file",
-                Path.Join(Paths.Packages, $"{name}.tar.gz"),
-                .. ReproducibleTarOptions,
-                name,
-            ]
+            ["--create", "--gzip", "--file", Path.Join(directory, $"{name}.tar.gz"), .. ReproducibleTarOptions, name]
         );
     }
 

@@ -1,33 +1,54 @@
-using System.Security.Cryptography;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Packaging;
 
-/// <summary>Fills <c>artifacts/packages</c> with the packages, the SBOMs and the checksums.</summary>
+/// <summary>Writes the packages and the SBOMs.</summary>
 internal sealed class Packager(CancellationToken cancellation)
 {
-    /// <summary>Packages the programs of the last compilation.</summary>
+    /// <summary>The key that signs the packages and names their maintainer; null for a local build.</summary>
+    public SigningKey? Key { get; init; }
+
+    /// <summary>Compiles the programs that are outdated.</summary>
     /// <remarks>The amd64 programs must exist too, because they print the version and the completion scripts.</remarks>
-    /// <exception cref="BuildException">The programs are missing, or a packaging tool has failed.</exception>
+    public async Task CompileAsync(IReadOnlyList<TargetArchitecture> targets)
+    {
+        foreach (var target in targets.Union([TargetArchitecture.Amd64]))
+        {
+            await NativePrograms.EnsureCurrentVersionAsync(target, cancellation);
+        }
+    }
+
+    /// <summary>Replaces <c>artifacts/packages</c> with new packages and their checksums.</summary>
     public async Task WriteAsync(IReadOnlyList<TargetArchitecture> targets, IReadOnlyList<PackageFormat> formats)
     {
-        if (targets.Append(TargetArchitecture.Amd64).FirstOrDefault(IsMissing) is { } missing)
+        await WriteFilesAsync(targets, formats, Paths.Packages);
+        Checksums.Write(Paths.Packages);
+        foreach (var file in Directory.GetFiles(Paths.Packages).Order(StringComparer.Ordinal))
         {
-            throw new BuildException($"The {missing.Name} programs have not been compiled. Omit --no-compile.");
+            Console.WriteLine($"{new FileInfo(file).Length / 1000, 8:N0} kB  {Paths.ToRelative(file)}");
         }
+    }
 
-        Paths.DeleteDirectory(Paths.Packages);
-        Directory.CreateDirectory(Paths.Packages);
+    /// <summary>Replaces a directory with packages of the programs of the last compilation.</summary>
+    /// <exception cref="BuildException">The programs are missing, or a packaging tool has failed.</exception>
+    public async Task WriteFilesAsync(
+        IReadOnlyList<TargetArchitecture> targets,
+        IReadOnlyList<PackageFormat> formats,
+        string directory
+    )
+    {
+        var release = await DescribeAsync(targets);
+        Paths.DeleteDirectory(directory);
+        Directory.CreateDirectory(directory);
         await using var scope = new ProcessScope();
-        var release = await DescribeReleaseAsync(scope);
-        var writer = new PackageWriter(release, scope, cancellation);
+        var writer = new PackageWriter(release, directory, scope, cancellation);
         var native = formats.Except([PackageFormat.Ansible]).ToList();
         foreach (var target in targets)
         {
             var build = new NativeBuild(target, BundledPackage.FindAll(target));
-            var sbom = Path.Join(Paths.Packages, $"haagent-{release.Version}-linux-{target.Name}.cdx.json");
+            var sbom = Path.Join(directory, $"haagent-{release.Version}-linux-{target.Name}.cdx.json");
             await File.WriteAllTextAsync(sbom, Sbom.Render(release, build), cancellation);
             await Task.WhenAll(native.Select(format => writer.WriteMainPackageAsync(format, build)));
         }
@@ -38,13 +59,19 @@ internal sealed class Packager(CancellationToken cancellation)
         }
 
         await Task.WhenAll(native.Except([PackageFormat.Tar]).Select(writer.WriteCompatibilityPackageAsync));
-        WriteChecksums();
     }
 
-    private static bool IsMissing(TargetArchitecture target) => !Directory.Exists(target.Directory);
-
-    private async Task<Release> DescribeReleaseAsync(ProcessScope scope)
+    /// <summary>Asks the compiled programs for their version and their completion scripts.</summary>
+    /// <exception cref="BuildException">The programs are missing.</exception>
+    public async Task<Release> DescribeAsync(IReadOnlyList<TargetArchitecture> targets)
     {
+        if (targets.Append(TargetArchitecture.Amd64).FirstOrDefault(IsMissing) is { } missing)
+        {
+            throw new BuildException($"The {missing.Name} programs have not been compiled. Omit --no-compile.");
+        }
+
+        await using var scope = new ProcessScope();
+
         // The programs adapt their output to the name under which they are invoked.
         foreach (var (name, program) in new[] { ("patroni", "haagent"), ("patronictl", "haagentctl") })
         {
@@ -62,7 +89,10 @@ internal sealed class Packager(CancellationToken cancellation)
         }
 
         var time = await Git.GetCommitTimeAsync(cancellation);
-        return new Release(await GetVersionAsync("haagent"), await GetVersionAsync("patroni"), time, completions);
+        return new Release(await GetVersionAsync("haagent"), await GetVersionAsync("patroni"), time, completions)
+        {
+            Key = Key,
+        };
 
         async Task<string> GetVersionAsync(string name) => (await RunAsync(name, "--version")).Split(' ')[1].Trim();
 
@@ -70,16 +100,5 @@ internal sealed class Packager(CancellationToken cancellation)
             scope.RunQuietlyAsync(new Invocation(Path.Join(scope.Directory, name), arguments), cancellation);
     }
 
-    private static void WriteChecksums()
-    {
-        var lines = new List<string>();
-        foreach (var file in Directory.GetFiles(Paths.Packages).Order(StringComparer.Ordinal))
-        {
-            var content = File.ReadAllBytes(file);
-            lines.Add($"{Convert.ToHexStringLower(SHA256.HashData(content))}  {Path.GetFileName(file)}");
-            Console.WriteLine($"{content.Length / 1000, 8:N0} kB  {Paths.ToRelative(file)}");
-        }
-
-        File.WriteAllLines(Path.Join(Paths.Packages, "SHA256SUMS"), lines);
-    }
+    private static bool IsMissing(TargetArchitecture target) => !Directory.Exists(target.Directory);
 }

@@ -15,7 +15,11 @@ internal sealed record Release(
     IReadOnlyDictionary<(string Command, string Shell), string> Completions
 )
 {
-    public const string Maintainer = "The HaAgent authors <maintainers@haagent.invalid>";
+    /// <summary>The key that signs the packages; null for a local build.</summary>
+    public SigningKey? Key { get; init; }
+
+    /// <summary>The owner of the key. A local build has no maintainer, but the formats require an address.</summary>
+    public string Maintainer => Key?.UserId ?? "Local build <root@localhost>";
 
     /// <summary>The version for dpkg and RPM. Both sort a pre-release before its release only after a tilde.</summary>
     public string PackageVersion => string.Join('~', Version.Split('-', 2)).Replace('-', '.');

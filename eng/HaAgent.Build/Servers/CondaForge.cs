@@ -23,6 +23,14 @@ internal static class CondaForge
         return Path.Join(prefix, "bin");
     }
 
+    /// <summary>Downloads only Helm once, and returns the path of the program.</summary>
+    public static async Task<string> GetHelmAsync(CancellationToken cancellation)
+    {
+        var prefix = Path.Join(PostgresVersions.Downloads, "helm");
+        await PostgresVersions.DownloadOnceAsync(prefix, () => InstallAsync(prefix, ["kubernetes-helm"], cancellation));
+        return Path.Join(prefix, "bin/helm");
+    }
+
     /// <exception cref="BuildException">micromamba is missing, or the download failed.</exception>
     public static async Task InstallAsync(string prefix, string[] packages, CancellationToken cancellation)
     {

@@ -62,7 +62,7 @@ internal static class Suites
 
     /// <summary>All tests of the files in <c>artifacts/packages</c>, including those that need every format.</summary>
     public static TestSuite Packages { get; } =
-        WithPackages(new TestSuite(EndToEnd.Project))
+        WithPackages(new TestSuite(EndToEnd.Project) { Timeout = TimeSpan.FromHours(1) })
             .WithArguments("-namespace", $"{EndToEnd.Project}.Packages", "-explicit", "on");
 
     /// <summary>The Ansible collection in <c>artifacts/packages</c>. Each test boots several hosts.</summary>

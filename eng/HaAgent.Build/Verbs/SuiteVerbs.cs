@@ -80,7 +80,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     public async Task<int> PackagesAsync(TestSelection selection)
     {
         var sysroot = await Sysroot.GetAsync(TargetArchitecture.Amd64, cancellation);
-        return await BuildAndRunAsync([Suites.Packages.WithVariable("HAAGENT_TEST_SYSROOT", sysroot)], selection);
+        var suite = Suites.Packages.WithVariable("HAAGENT_TEST_HELM", await CondaForge.GetHelmAsync(cancellation));
+        return await BuildAndRunAsync([suite.WithVariable("HAAGENT_TEST_SYSROOT", sysroot)], selection);
     }
 
     public async Task<int> NewestEtcdAsync(TestSelection selection)
