@@ -167,7 +167,14 @@ argument_specs:
         description: Settings to merge into the dynamic configuration, such as C(slots).
         type: dict
       haagent_package: &package
-        description: HaAgent's package file on the controller. The default is the one in this collection.
+        description: >-
+          HaAgent's package, as a file on the controller or as a URL in a signed repository. The default is the one in
+          this collection.
+      haagent_signing_key: &signing_key
+        description: >-
+          The file on the controller with the public key that must have signed the package. C(SHA256SUMS) and
+          C(SHA256SUMS.asc) must be beside the package. The collection of a release defaults to the key of that release.
+          A collection that you have built has no default, and without a key accepts only files on the controller.
       haagent_drain_time:
         description: The seconds that running queries get before a replica is restarted or removed.
         type: int
@@ -207,6 +214,7 @@ argument_specs:
     short_description: Install a new package of HaAgent on one member after another
     options:
       haagent_package: *package
+      haagent_signing_key: *signing_key
       haagent_timeout: *timeout
 
   migrate:
@@ -223,4 +231,5 @@ argument_specs:
         description: Patroni's configuration file. The default is the one in the service's command line.
       haagent_group: *group
       haagent_package: *package
+      haagent_signing_key: *signing_key
       haagent_timeout: *timeout
