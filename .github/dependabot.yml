@@ -19,7 +19,7 @@ updates:
         update-types: ["version-update:semver-major"]
 
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/build]
     schedule:
       interval: weekly
     groups:

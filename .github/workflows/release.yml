@@ -1,6 +1,6 @@
 name: Release
 
-# A tag publishes a release. The scheduled and manual runs only build and test the packages.
+# A tag publishes a release, as docs/develop/release.md describes. The other runs only build and test the packages.
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
@@ -11,93 +11,99 @@ on:
 permissions:
   contents: read
 
+# Each release includes the packages of the previous ones, so two releases must not overlap.
+concurrency: release-${{ github.event_name }}
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  RELEASE_URL: ${{ vars.RELEASE_URL }}
+
 jobs:
-  package:
-    runs-on: ubuntu-24.04
-    container: debian:12
-    timeout-minutes: 45
-    env:
-      DOTNET_SYSTEM_GLOBALIZATION_INVARIANT: 1
-    steps:
-      - name: Install the tools that the actions need
-        run: |
-          apt-get update
-          apt-get install --yes --no-install-recommends ca-certificates curl git
-
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0 # MinVer derives the version from git tags.
-          persist-credentials: false
-
-      - uses: actions/setup-dotnet@v5
-        with:
-          global-json-file: global.json
-
-      - name: Build the packages
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          ./build.sh package
-
-      - name: Check that the packages have the version of the tag
-        if: github.ref_type == 'tag'
-        run: ls "artifacts/packages/haagent_${GITHUB_REF_NAME#v}_amd64.deb"
-
-      - uses: actions/upload-artifact@v7
-        with:
-          name: packages
-          path: artifacts/packages
-          if-no-files-found: error
-
-      # The linters run here, because other versions of them report other problems.
-      - name: Check the package files
-        run: ./build.sh test-packages --only PackageFileTests --only LibcAbiTests
-
-  # systemd-nspawn does not run inside the container of the previous job.
   test:
-    needs: package
+    if: github.event_name == 'push'
+    uses: ./.github/workflows/nightly.yml
+
+  build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    container:
+      image: buildpack-deps:bookworm-scm # Debian 12 with git and curl
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g --volume /tmp --volume /var/cache/haagent-tests
+    timeout-minutes: 150
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           fetch-depth: 0 # MinVer derives the version from git tags.
           persist-credentials: false
 
-      - uses: actions/setup-dotnet@v5
+      - uses: ./.github/actions/build
         with:
-          global-json-file: global.json
+          arguments: package
+          timeout: 45m
 
-      - uses: actions/download-artifact@v7
+      - run: ./build.sh test-packages
+
+      # The programs are not compiled again, so the release has those that were tested.
+      - name: Build and sign the release
+        if: github.event_name == 'push'
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+        run: |
+          key=$(mktemp --tmpdir=/dev/shm)
+          trap 'rm "$key"' EXIT
+          printenv RELEASE_KEY >"$key"
+          unset RELEASE_KEY
+          ./build.sh release --url "$RELEASE_URL" --key "$key" --image "ghcr.io/${GITHUB_REPOSITORY,,}"
+          ls "artifacts/release/releases/${GITHUB_REF_NAME#v}" # The version must be that of the tag.
+          tar --create --file artifacts/artifact.tar --directory artifacts/release .
+
+      # GitHub Pages expects these two names.
+      - if: github.event_name == 'push'
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
-          name: packages
-          path: artifacts/packages
-
-      - name: Test the packages under systemd, and the arm64 programs under qemu
-        run: sudo --preserve-env env "PATH=$PATH" ./build.sh test-packages --only SystemdPackageTests --only Arm64Tests
-
-      - name: Run the quick tier
-        if: github.ref_type == 'tag'
-        run: sudo --preserve-env env "PATH=$PATH" ./build.sh test
+          name: github-pages
+          path: artifacts/artifact.tar
 
   publish:
-    if: github.event_name == 'push'
-    needs: test
+    needs: [test, build]
     runs-on: ubuntu-24.04
-    timeout-minutes: 10
+    container: buildpack-deps:bookworm-scm
+    timeout-minutes: 30
+    environment: github-pages
     permissions:
       contents: write
+      id-token: write
+      packages: write
+      pages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          name: packages
-          path: packages
+          name: github-pages
 
-      - name: Create the release
-        env:
-          GH_TOKEN: ${{ github.token }}
-          GH_REPO: ${{ github.repository }}
+      - name: Push the image, before the chart that refers to it is published
         run: |
-          options=(--verify-tag --title "HaAgent ${GITHUB_REF_NAME#v}")
-          [[ $GITHUB_REF_NAME != *-* ]] || options+=(--prerelease)
-          changelog=$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md
-          gh release create "$GITHUB_REF_NAME" "${options[@]}" --notes "See the [changelog]($changelog)." packages/*
+          apt-get update
+          apt-get install --yes --no-install-recommends gh skopeo
+          tar --extract --file artifact.tar
+          version=${GITHUB_REF_NAME#v}
+          printenv GH_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
+          skopeo copy --preserve-digests "oci-archive:releases/$version/haagent-$version-image-amd64.tar" \
+            "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+
+      - uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0
+
+      - name: Wait until the address serves this release
+        timeout-minutes: 12 # GitHub Pages lets a cache keep a file for ten minutes.
+        run: until curl -fsSL "${RELEASE_URL%/}/SHA256SUMS" | cmp - SHA256SUMS; do sleep 20; done
+
+      - name: Attach the files to a GitHub release
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          options=(--title "HaAgent $version" --notes "See the [changelog](${RELEASE_URL%/}/CHANGELOG.html).")
+          [[ $version != *-* ]] || options+=(--prerelease)
+          gh release create "$GITHUB_REF_NAME" --verify-tag "${options[@]}" "releases/$version"/*
