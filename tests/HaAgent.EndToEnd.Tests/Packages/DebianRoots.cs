@@ -28,6 +28,16 @@ internal static class DebianRoots
         rm -r "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
         """;
 
+    private const string AddInstallers = """
+        chroot "$root" apt-get update
+        DEBIAN_FRONTEND=noninteractive LC_ALL=C unshare --mount --pid --fork --mount-proc --root "$root" \
+          apt-get install --yes --no-install-recommends ansible-core curl dbus dnf gpg gpg-agent procps python3-apt \
+          rpm sudo systemd systemd-sysv xz-utils
+        rm -r "$root/etc/apt/sources.list" "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
+        echo localhost >"$root/etc/hostname"
+        echo '127.0.0.1 localhost' >"$root/etc/hosts"
+        """;
+
     private const string CreateSshHost = """
         debootstrap --variant=minbase \
           --include=systemd,systemd-sysv,dbus,procps,iproute2,openssh-server,python3,sudo,ca-certificates \
@@ -100,6 +110,10 @@ internal static class DebianRoots
 
     /// <summary>Returns a system with only the essential packages and apt, like Debian's container image.</summary>
     public static Task<string> GetMinimalAsync() => GetAsync("minimal", CreateMinimal);
+
+    /// <summary>Returns a system with systemd, apt, dnf and Ansible, and without any package sources.</summary>
+    public static async Task<string> GetInstallerHostAsync() =>
+        await GetAsync("installers", $"cp -a {await GetMinimalAsync()} \"$root\"\n{AddInstallers}");
 
     /// <summary>Returns a new installation with SSH and Python, whose apt needs no network.</summary>
     public static Task<string> GetSshHostAsync(string suite) => GetAsync("ssh", CreateSshHost, suite);

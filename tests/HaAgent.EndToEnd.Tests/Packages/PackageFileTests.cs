@@ -12,8 +12,10 @@ public class PackageFileTests
         Assert.Equal(
             "",
             await RunScriptAsync(
-                "cd \"$1\"; lintian --allow-root --fail-on error,warning ./*.deb",
-                BuiltPackages.Directory
+                "cd \"$1\"; lintian --allow-root --fail-on error,warning --suppress-tags \"$2\" ./*.deb",
+                BuiltPackages.Directory,
+                // Only a release has a maintainer.
+                "bogus-mail-host,bogus-mail-host-in-debian-changelog,root-in-contact"
             )
         );
 
