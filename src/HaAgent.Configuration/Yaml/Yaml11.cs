@@ -49,7 +49,7 @@ public static class Yaml11
         }
         catch (YamlException error)
         {
-            throw CreateSyntaxError(source, error.Start, NormalizeMessage(error.Message));
+            throw CreateSyntaxError(source, error.Start, NormalizeMessage(error.Message) + FindTab(text, error.Start));
         }
         catch (Exception error)
             when (error is InvalidOperationException or ArgumentException or FormatException or OverflowException)
@@ -81,6 +81,15 @@ public static class Yaml11
 
     private static ConfigurationException CreateSyntaxError(string source, Mark position, string problem) =>
         new($"{source}, line {Math.Max(position.Line, 1)}, column {Math.Max(position.Column, 1)}: {problem}");
+
+    /// <summary>Returns a sentence that names the last tab-indented line up to an error, or "".</summary>
+    /// <remarks>YamlDotNet accepts a tab that follows enough spaces, and then rejects a later, correct line.</remarks>
+    private static string FindTab(string text, Mark error)
+    {
+        var lines = text.Split('\n').Take((int)error.Line).ToList();
+        var index = lines.FindLastIndex(line => line.TrimStart(' ').StartsWith('\t'));
+        return index < 0 ? "" : $" Line {index + 1} is indented with a tab. Indent with spaces.";
+    }
 
     private static string NormalizeMessage(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";

@@ -166,6 +166,13 @@ public class Yaml11Tests
     }
 
     [Fact]
+    public void NamesTab_WhenItCausesAnErrorInALaterLine()
+    {
+        var error = Assert.Throws<ConfigurationException>(() => Yaml11.Parse("a:\n  b:\n    \tc: 1\n    d: 2\n", "x"));
+        Assert.EndsWith("Line 3 is indented with a tab. Indent with spaces.", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void RejectsAliasBombAndDeepNesting()
     {
         var bomb =
