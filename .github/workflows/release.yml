@@ -32,6 +32,7 @@ jobs:
       image: buildpack-deps:bookworm-scm # Debian 12 with git and curl
       options: --privileged --init --tmpfs /dev/shm:exec,size=8g --volume /tmp --volume /var/cache/haagent-tests
     timeout-minutes: 150
+    environment: ${{ github.event_name == 'push' && 'release' || '' }} # Only tags can read its key.
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -43,6 +44,13 @@ jobs:
           arguments: package
           timeout: 45m
 
+      # A newer SDK rewrites the lock files, and the provenance would then name no commit.
+      - name: Check that the packages were built from the tag
+        if: github.event_name == 'push'
+        run: |
+          git diff --exit-code
+          ls "artifacts/packages/haagent_${GITHUB_REF_NAME#v}_amd64.deb"
+
       - run: ./build.sh test-packages
 
       # The programs are not compiled again, so the release has those that were tested.
@@ -50,13 +58,16 @@ jobs:
         if: github.event_name == 'push'
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+          AUTHORIZATION: "Authorization: Bearer ${{ github.token }}"
         run: |
+          options=(--url "$RELEASE_URL" --image "ghcr.io/${GITHUB_REPOSITORY,,}")
+          releases=$(printenv AUTHORIZATION | curl -fsS --header @- "$GITHUB_API_URL/repos/$GITHUB_REPOSITORY/releases")
+          [[ $releases == *tag_name* ]] || options+=(--first)
           key=$(mktemp --tmpdir=/dev/shm)
           trap 'rm "$key"' EXIT
           printenv RELEASE_KEY >"$key"
           unset RELEASE_KEY
-          ./build.sh release --url "$RELEASE_URL" --key "$key" --image "ghcr.io/${GITHUB_REPOSITORY,,}"
-          ls "artifacts/release/releases/${GITHUB_REF_NAME#v}" # The version must be that of the tag.
+          ./build.sh release --key "$key" "${options[@]}"
           tar --create --file artifacts/artifact.tar --directory artifacts/release .
 
       # GitHub Pages expects these two names.
@@ -85,11 +96,18 @@ jobs:
         with:
           name: github-pages
 
+      # A job that is repeated after a later release has an artifact without that release.
+      - name: Check that no published package would be removed
+        run: |
+          tar --extract --file artifact.tar
+          status=$(curl -sSL --output published --write-out '%{http_code}' "${RELEASE_URL%/}/SHA256SUMS")
+          [[ $status == 200 || $status == 404 ]]
+          if grep '\.deb$' published | grep --invert-match --fixed-strings --file SHA256SUMS; then exit 1; fi
+
       - name: Push the image, before the chart that refers to it is published
         run: |
           apt-get update
           apt-get install --yes --no-install-recommends gh skopeo
-          tar --extract --file artifact.tar
           version=${GITHUB_REF_NAME#v}
           printenv GH_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
           skopeo copy --preserve-digests "oci-archive:releases/$version/haagent-$version-image-amd64.tar" \

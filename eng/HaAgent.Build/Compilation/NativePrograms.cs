@@ -90,6 +90,9 @@ internal static class NativePrograms
     private static string HashSources()
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+        // The executables contain the .NET runtime, so a fix of .NET must cause a compilation.
+        hash.AppendData(Encoding.UTF8.GetBytes(System.Environment.Version.ToString()));
         var inputs = Paths
             .GetSourceFiles("src", "eng/HaAgent.Build/Compilation")
             .Concat(Paths.BuildSettings)

@@ -17,8 +17,8 @@ internal sealed class EarlierReleases(string address, string root, CancellationT
     {
         if (!await TryDownloadAsync(Checksums.FileName))
         {
-            Console.WriteLine($"{address} has no {Checksums.FileName}, so this is the first release there.");
-            return;
+            // A server that has only lost its files must not cause the earlier releases to be dropped.
+            throw new BuildException($"{address} has no {Checksums.FileName}. For the first release, pass --first.");
         }
 
         var list = Path.Join(root, Checksums.FileName);

@@ -103,7 +103,7 @@ public sealed class SignedReleaseTests(ThrowawayRelease release) : IClassFixture
 
         await RunAsync("apt-get install --yes --allow-downgrades haagent=0.0.1~rc.1");
 
-        Assert.Equal("0.0.1~rc.1", await RunAsync("dpkg-query -Wf '${NewVersion}' haagent"));
+        Assert.Equal("0.0.1~rc.1", await RunAsync("dpkg-query -Wf '${Version}' haagent"));
     }
 
     [Theory(Explicit = true)]
@@ -186,6 +186,7 @@ public sealed class SignedReleaseTests(ThrowawayRelease release) : IClassFixture
     [InlineData("published", "wrong.key", "No public key")]
     [InlineData("tampered", "right.key", "differs from its signed checksum")]
     [InlineData("http://127.0.0.1:1", "right.key", "pass --first")]
+    [InlineData("new", "right.key", "pass --first")]
     [InlineData("ftp://127.0.0.1", "right.key", "must begin with https://")]
     [InlineData("new", "right.asc", "exactly one secret key")]
     [InlineData("new", "locked.key", "without a passphrase")]
