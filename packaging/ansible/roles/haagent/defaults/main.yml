@@ -35,7 +35,7 @@ haagent_local_config: {}
 haagent_early_takeover: observe
 haagent_dynamic_config: {}
 haagent_package: ""
-haagent_signing_key: ""
+haagent_signing_key: "{{ query('ansible.builtin.fileglob', role_path ~ '/files/haagent.asc') | join }}"
 haagent_drain_time: 10
 haagent_timeout: 300
 haagent_renew_certificates: false

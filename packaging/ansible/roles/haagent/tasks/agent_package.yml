@@ -17,11 +17,11 @@
   when: ansible_facts.os_family == 'Debian'
 
 - name: Let dnf verify the signature too
-  when: ansible_facts.os_family == 'RedHat' and _haagent_signing_key != '' and not ansible_check_mode
+  when: ansible_facts.os_family == 'RedHat' and haagent_signing_key != '' and not ansible_check_mode
   block:
     - name: Copy HaAgent's public key
       ansible.builtin.copy:
-        src: "{{ _haagent_signing_key }}"
+        src: "{{ haagent_signing_key }}"
         dest: /etc/pki/rpm-gpg/RPM-GPG-KEY-haagent
         mode: "0644"
 
@@ -34,7 +34,7 @@
     name: /var/cache/{{ _haagent_package_name }}
     allow_downgrade: "{{ haagent_package != '' }}"
     # Without a key, the package is a local build from the controller. Check mode has not imported the key.
-    disable_gpg_check: "{{ _haagent_signing_key == '' or ansible_check_mode }}"
+    disable_gpg_check: "{{ haagent_signing_key == '' or ansible_check_mode }}"
   when: ansible_facts.os_family == 'RedHat'
 
 - name: Remove the package file

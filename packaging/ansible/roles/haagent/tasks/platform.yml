@@ -36,4 +36,4 @@
 
 - name: Fetch HaAgent's package, and verify its signature if there is a key
   ansible.builtin.set_fact:
-    _haagent_package_file: "{{ lookup('haagent.cluster.verified_file', _haagent_package_source, key=_haagent_signing_key) }}"
+    _haagent_package_file: "{{ lookup('haagent.cluster.verified_file', _haagent_package_source, key=haagent_signing_key) }}"

@@ -9,7 +9,6 @@ _haagent_source_config: /etc/haagent/source-repository.conf
 _haagent_ca_file: /etc/haagent/tls/ca.crt
 _haagent_member_pem: /etc/haagent/tls/member.pem
 _haagent_pooler_pem: /etc/haagent/tls/pgbouncer.pem
-_haagent_signing_key: "{{ haagent_signing_key or query('ansible.builtin.fileglob', role_path ~ '/files/haagent.asc') | join }}"
 _haagent_package_source: >-
   {{ haagent_package or query('ansible.builtin.fileglob', role_path ~ '/files/' ~ _haagent_package_pattern) | join }}
 _haagent_package_name: haagent{{ _haagent_package_pattern | splitext | last }}
