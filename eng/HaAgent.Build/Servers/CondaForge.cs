@@ -27,7 +27,9 @@ internal static class CondaForge
     public static async Task<string> GetHelmAsync(CancellationToken cancellation)
     {
         var prefix = Path.Join(PostgresVersions.Downloads, "helm");
-        await PostgresVersions.DownloadOnceAsync(prefix, () => InstallAsync(prefix, ["kubernetes-helm"], cancellation));
+        await PostgresVersions.DownloadOnceAsync(prefix, () =>
+            InstallAsync(prefix, ["kubernetes-helm=4.2"], cancellation)
+        );
         return Path.Join(prefix, "bin/helm");
     }
 
