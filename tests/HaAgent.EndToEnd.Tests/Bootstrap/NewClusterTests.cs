@@ -8,7 +8,6 @@ namespace HaAgent.EndToEnd.Tests.Bootstrap;
 public class NewClusterTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
     public async Task BootstrapsOneCluster_WhenThreeAgentsStartTogether()
     {
         var started = TimeProvider.System.GetTimestamp();

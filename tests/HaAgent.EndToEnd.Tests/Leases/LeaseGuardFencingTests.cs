@@ -43,7 +43,6 @@ public class LeaseGuardFencingTests : ClusterTestBase
     }
 
     [Fact]
-    [Quick]
     public async Task StopsPrimaryAndExits_WhenAgentIsKilled()
     {
         var oldLeader = await StartAsync(new ClusterOptions());

@@ -8,7 +8,6 @@ namespace HaAgent.EndToEnd.Tests.Lifecycle;
 public class AgentExitTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
     public async Task HandsOverBeforeLeaseExpires_WhenLeadersAgentShutsDown()
     {
         var options = new ClusterOptions();

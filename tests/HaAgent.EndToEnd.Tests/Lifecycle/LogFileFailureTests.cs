@@ -9,7 +9,6 @@ namespace HaAgent.EndToEnd.Tests.Lifecycle;
 public class LogFileFailureTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
     public async Task KeepsRunning_WhenLogFileHangsIsFullOrReachesSizeLimit()
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, LoopWaitSeconds = 1 });

@@ -51,7 +51,6 @@ public class SynchronousFailoverTests : ClusterTestBase
     }
 
     [Fact]
-    [Quick]
     public async Task DoesNotPromoteQuorumStandby_WhenItMayLackCommits()
     {
         var oldLeader = await StartAsync(

@@ -11,7 +11,6 @@ namespace HaAgent.EndToEnd.Tests.Switchover;
 public class ClusterSwitchoverTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
     public async Task KeepsRowsAndWaitsForNoCycle_WhenCandidateIsNamed()
     {
         var oldLeader = await StartAsync(
