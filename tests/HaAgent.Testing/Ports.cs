@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing;
 
@@ -84,15 +83,16 @@ public static class Ports
     }
 
     /// <summary>Makes an unused loopback port drop all packets until the result is disposed. Needs no root.</summary>
-    /// <remarks>See <c>SO_ATTACH_FILTER</c> in socket(7).</remarks>
-    public static unsafe IDisposable DropPackets(int port)
+    /// <remarks>
+    /// <c>IP_MINTTL</c> makes the kernel discard each packet with a lower TTL, and packets are sent with a TTL of 64. A
+    /// socket filter would need privileges on newer kernels.
+    /// </remarks>
+    public static IDisposable DropPackets(int port)
     {
-        const int SocketLevel = 1;
-        const int AttachFilter = 26;
-        var returnZero = 6UL; // one BPF instruction
-        ReadOnlySpan<nint> program = [1, (nint)(&returnZero)];
+        const int IpLevel = 0;
+        const int MinTtl = 21;
         var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.SetRawSocketOption(SocketLevel, AttachFilter, MemoryMarshal.AsBytes(program));
+        listener.SetRawSocketOption(IpLevel, MinTtl, BitConverter.GetBytes(255));
 
         // A process that was just killed may still have the port.
         if (!SpinWait.SpinUntil(TryBind, TimeSpan.FromSeconds(10)))
