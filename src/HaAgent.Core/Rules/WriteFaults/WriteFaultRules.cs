@@ -234,6 +234,17 @@ internal static class WriteFaultRules
             return null;
         }
 
+        // The server is already stopped, and fencing would cancel the transfer and lose the rest of the WAL. A transfer
+        // that stalls ends by itself, unless it is blocked on the disk.
+        if (
+            view.Job?.Spec is JobSpec.SendWal
+            && !view.IsRunning()
+            && view.State.WriteHealth.Fault != WriteFault.DiskHung
+        )
+        {
+            return null;
+        }
+
         // Without the DCS the server would not be started again, and its open sessions may still be working.
         if (view.IsDcsUnavailable())
         {

@@ -5,6 +5,7 @@ using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
@@ -55,6 +56,16 @@ internal static class WriteFaultExamples
             ReasonId.WriteFaultTimedOut,
             "The leader's server is stopped, and its start would hang",
             StoppedLeader().WithWriteFault(WriteFault.DiskHung, seconds: 3).WithAllPeersPolled()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "The disk has been full for ttl, and the stopped leader is still sending its WAL",
+            SendingWal(WriteFault.DiskFull)
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.WriteFaultTimedOut,
+            "The disk hangs while the stopped leader is sending its WAL",
+            SendingWal(WriteFault.DiskHung)
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteFaultFailoverDisabled,
@@ -400,4 +411,10 @@ internal static class WriteFaultExamples
 
     private static Given WithFaultyPeer(Given given, string name, ulong position) =>
         given.WithPeer(name, position, change: peer => peer with { HasWriteFault = true });
+
+    private static Given SendingWal(WriteFault fault) =>
+        StoppedLeader()
+            .WithWriteFault(fault)
+            .WithJob(new JobSpec.SendWal([new(new(new("b"), "http://b:8008"), "key", default)], default, Instant.Never))
+            .WithAllPeersPolled();
 }
