@@ -48,15 +48,15 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
 
         // Fill in what an operator would: the etcd hosts, the replication password, and addresses that are usable in
-        // the test.
+        // the test. On a host with only a loopback interface, the generated addresses are quoted placeholders.
         text = text.Replace(
                 "hosts: '#FIXME'",
                 "hosts: " + string.Join(',', Cluster.Etcd.Endpoints),
                 StringComparison.Ordinal
             )
             .Replace("password: '#FIXME'", "password: repl", StringComparison.Ordinal);
-        text = Regex.Replace(text, "connect_address: .*:", "connect_address: 192.0.2.1:");
-        text = Regex.Replace(text, "listen: .*:8008", $"listen: 127.0.0.1:{node.Configuration.RestPort}");
+        text = Regex.Replace(text, @"connect_address: .*:(\d+)'?", "connect_address: 192.0.2.1:$1");
+        text = Regex.Replace(text, "listen: .*:8008'?", $"listen: 127.0.0.1:{node.Configuration.RestPort}");
         await File.WriteAllTextAsync(node.ConfigurationFile, text, TestContext.Current.CancellationToken);
         var validated = await RunAgentAsync("", "--validate-config", "-i", node.ConfigurationFile);
         Assert.Equal(0, validated.ExitCode);

@@ -38,7 +38,7 @@ public class DamagedWalTests : DataLossTestBase
             Stopwatch.GetElapsedTime(lostAt),
             "none"
         );
-        
+
         // The node finds the damage either before the election, or when it replays its WAL for the promotion.
         Assert.Contains(preferred.ReadLog(), entry =>
             entry.Is(LogId.Decided, "WAL is damaged") || entry.Is(LogId.JobFailed, "WAL is damaged")
