@@ -191,7 +191,8 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
     /// </summary>
     private async Task FenceSyncAsync(ObjectSnapshot basis, DcsCall call)
     {
-        // One fence serves all candidates, and also this one's next attempt if the API server is slow.
+        // The annotation holds the version of the leader object. If another candidate or an earlier attempt has
+        // already written that value, the object is fenced, and the write can be skipped.
         var (leader, sync) = (basis[StateObject.Leader], basis[StateObject.Sync]);
         var fence = leader.Exists ? $"{leader.Version}" : store.CreateId();
         if (sync[FenceAnnotation] != fence)
