@@ -33,6 +33,13 @@ public class PostgresProbeTests
             TestServer.WaitTimeout,
             async () =>
             {
+                // On a busy machine, a probe can reach its deadline before this poll has seen it wait.
+                if (probing.IsCompleted)
+                {
+                    Assert.IsType<SqlReading.Unknown>((await probing).Reading);
+                    probing = probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(1.9));
+                }
+
                 // Without this call, the transaction would keep seeing the same statistics snapshot.
                 await QueryAsync(other, "SELECT pg_stat_clear_snapshot()");
                 return await QueryAsync(
