@@ -11,7 +11,10 @@ namespace HaAgent.Build.Testing;
 internal sealed record ClusterTestGroup(string Name, IReadOnlyList<string> Classes, bool RunsAlone)
 {
     /// <summary>Groups the tests that the xUnit.net runner prints for <c>-list full/json</c>.</summary>
-    /// <returns>The groups by name, which separates the CPU-bound classes of one namespace.</returns>
+    /// <returns>
+    /// The groups in alphabetical order. That order mixes the features, so the CPU-bound tests of backups, restores and
+    /// upgrades do not all run at the same time.
+    /// </returns>
     public static IReadOnlyList<ClusterTestGroup> Parse(string json) =>
         [
             .. from test in JsonNode.Parse(json)!.AsArray()

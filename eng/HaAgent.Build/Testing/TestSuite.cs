@@ -40,7 +40,7 @@ internal sealed record TestSuite(string Project)
     /// <summary>The time limit of each process.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>Returns a text that differs between runs whose results cannot replace each other.</summary>
+    /// <summary>Returns the filters and settings. A saved result is reused only if they are the same.</summary>
     public string DescribeSelection()
     {
         var settings = Environment.Where(pair => pair.Key.StartsWith("HAAGENT", StringComparison.Ordinal));

@@ -15,7 +15,9 @@ internal sealed class CommitProgress
     /// <summary>An error counts as the cause only if it began within this time after the commits stopped.</summary>
     private static readonly TimeSpan MaxErrorDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>These findings outlast their log messages, so a single burst of errors also causes them.</summary>
+    /// <summary>
+    /// These findings remain for some time after the last error, so they do not prove that clients are still failing.
+    /// </summary>
     private static readonly FindingKind[] RepeatedErrors =
     [
         FindingCatalog.LoginsRefused,
