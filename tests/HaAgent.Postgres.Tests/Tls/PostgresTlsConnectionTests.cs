@@ -271,7 +271,9 @@ public sealed class PostgresTlsConnectionTests
         }
 
         var configuration = PostgresEffectiveConfiguration.Build(PostgresOptions.Read(changed, "demo", "b"), []);
-        await using var source = new PostgresConnections(() => configuration).CreateLocalSource(
+
+        // A probe has a long login timeout. The first handshake of a process loads all of the system's CA certificates.
+        await using var source = new PostgresConnections(() => configuration).CreateProbeSource(
             pidFile: null,
             "test",
             statementTimeoutMs: 0
