@@ -175,7 +175,12 @@ internal sealed class ReinitCommand : CtlCommand
                 var status = MemberReport.Parse(NodeName.None, response.Text);
                 UpdateProgress(bars[member.Name], status);
                 var state = status.State is { } text ? WireFormat.ParseState(text) : PostgresState.CreatingReplica;
-                var isComplete = context.IsPatronictl || state is PostgresState.Starting or PostgresState.Running;
+                var isComplete = context.IsPatronictl || state == PostgresState.Running;
+                if (!isComplete && state == PostgresState.Starting)
+                {
+                    continue; // Recovery from the new base backup can take long, and can still fail.
+                }
+
                 if (state == PostgresState.CreatingReplica)
                 {
                     stoppedPolls[member.Name] = 0;

@@ -155,7 +155,7 @@ public class ReinitCommandTests
         await using var second = new FakeMemberApi(
             (200, ""),
             (503, """{"state":"creating replica"}"""),
-            (503, """{"state":"starting"}""")
+            (200, """{"state":"running"}""")
         );
         var cluster = SampleClusters.ThreeMembers();
         cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", first.Url);
@@ -174,6 +174,22 @@ public class ReinitCommandTests
             Ordinal
         );
         Assert.Equal((0, ""), (result.ExitCode, result.Error));
+    }
+
+    [Fact]
+    public async Task Fails_WhenFirstStartFails()
+    {
+        await using var member = new FakeMemberApi([
+            (200, ""),
+            (503, """{"state":"starting","haagent":{"replica_created":true}}"""),
+            .. Enumerable.Repeat((503, """{"state":"start failed","haagent":{"replica_created":true}}"""), 100),
+        ]);
+        var ctl = new InProcessCtl(SampleClusters.ThreeMembers(member.Url));
+
+        var result = await ctl.RunAsync("reinit", "batman", "n1", "--force", "--wait");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("PostgreSQL has not started on n1: start failed", result.Error, Ordinal);
     }
 
     [Fact]
