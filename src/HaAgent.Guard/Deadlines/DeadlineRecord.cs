@@ -22,8 +22,6 @@ namespace HaAgent.Guard.Deadlines;
 ///     32     32  SHA-256 of the data directory's path
 ///     64      8  lease ID of the leader key
 ///     72      8  margin (time from the deadline to the expiry of the lease), in nanoseconds
-///     80      8  device of the data directory
-///     88      8  inode of the data directory
 ///     96      8  PID of the agent
 ///    104      8  start time of the agent
 ///    112      4  PID of the guard
@@ -61,8 +59,6 @@ public sealed unsafe class DeadlineRecord : IDisposable
     private const int BootIdOffset = 16;
     private const int PathHashOffset = 32;
     private const int MarginOffset = 72;
-    private const int DeviceOffset = 80;
-    private const int InodeOffset = 88;
     private const int AgentPidOffset = 96;
     private const int AgentStartOffset = 104;
     private const int GuardPidOffset = 112;
@@ -100,10 +96,6 @@ public sealed unsafe class DeadlineRecord : IDisposable
 
     /// <summary>The time from the deadline to the expiry of the lease, in nanoseconds.</summary>
     public long Margin => Volatile.Read(ref FieldAt(MarginOffset));
-
-    /// <summary>The device and inode of the data directory, or zeros if they are unknown.</summary>
-    public (long Device, long Inode) DirectoryIdentity =>
-        (Volatile.Read(ref FieldAt(DeviceOffset)), Volatile.Read(ref FieldAt(InodeOffset)));
 
     /// <summary>The lease IDs last recorded for the leader key and the member key; 0 means none.</summary>
     public (long Leader, long Member) Leases =>
@@ -245,13 +237,6 @@ public sealed unsafe class DeadlineRecord : IDisposable
     /// Records the lease of the member key, so that the agent can recognize that key as its own after a restart.
     /// </summary>
     public void RecordMemberLease(long leaseId) => Volatile.Write(ref FieldAt(MemberLeaseOffset), leaseId);
-
-    /// <summary>Records the device and inode, which identify the data directory even after it is moved.</summary>
-    public void RecordDirectoryIdentity(long device, long inode)
-    {
-        Volatile.Write(ref FieldAt(DeviceOffset), device);
-        Volatile.Write(ref FieldAt(InodeOffset), inode);
-    }
 
     /// <summary>Returns the canonical path of the data directory in UTF-8, without a terminating NUL.</summary>
     public ReadOnlySpan<byte> GetDataDirectory()

@@ -175,9 +175,9 @@ internal sealed class GuardLoop(
 
         _postmasterPid = server.FindPostmaster();
         _postmasterStartTicks = _postmasterPid == 0 ? 0 : ProcFs.GetStartTicks(_postmasterPid);
-        if (_postmasterPid != 0 && server.TryCaptureDirectoryIdentity(_postmasterPid))
+        if (_postmasterPid != 0)
         {
-            record.RecordDirectoryIdentity(server.DirectoryIdentity.Device, server.DirectoryIdentity.Inode);
+            server.CaptureDirectoryIdentity(_postmasterPid);
         }
     }
 

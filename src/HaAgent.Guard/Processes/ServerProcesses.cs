@@ -113,19 +113,15 @@ public sealed unsafe class ServerProcesses : IDisposable
     public (long Device, long Inode) DirectoryIdentity { get; set; }
 
     /// <summary>
-    /// Sets <see cref="DirectoryIdentity"/> from the working directory of a process. Returns false if that directory
-    /// cannot be examined.
+    /// Sets <see cref="DirectoryIdentity"/> from the working directory of a process, if that directory can be examined.
     /// </summary>
-    internal bool TryCaptureDirectoryIdentity(int pid)
+    internal void CaptureDirectoryIdentity(int pid)
     {
         var found = DirectoryMatch.GetWorkingDirectoryIdentity(pid);
-        if (found == default)
+        if (found != default)
         {
-            return false;
+            DirectoryIdentity = found;
         }
-
-        DirectoryIdentity = found;
-        return true;
     }
 
     /// <summary>
@@ -211,7 +207,7 @@ public sealed unsafe class ServerProcesses : IDisposable
         _ = PostgresProcess.FindPostmaster([self, self]);
         PostgresProcess.KillCommands(int.MaxValue); // No process can have this PID.
         DirectoryMatch.WarmUp(self);
-        _ = TryCaptureDirectoryIdentity(self);
+        CaptureDirectoryIdentity(self);
         DirectoryIdentity = default;
         var descriptor = PidFd.Open(self);
         if (descriptor < 0 || !PidFd.Send(descriptor, signal: 0))

@@ -135,7 +135,6 @@ public class DeadlineRecordTests
         using (var record = DeadlineRecord.Open(runDirectory.Path, "/data/a"))
         {
             Assert.Null(record.InheritedDeadline);
-            Assert.Equal((0, 0), record.DirectoryIdentity);
             record.TryArm(Deadline, Margin, leaseId: 1);
         }
 

@@ -174,7 +174,6 @@ public sealed class DiskRecordedSampleTests : IDisposable
     {
         using var record = DeadlineRecord.Open(Parent, "/nonexistent/data", new Guid(BootId));
         Assert.True(record.TryArm(deadline: 1, margin: 2, leaseId: 3));
-        record.RecordDirectoryIdentity(device: 4, inode: 5);
         record.Agent = (6, 7);
         record.RegisterGuard(pid: 8);
         record.GuardLastCheckAt = 9;
