@@ -74,7 +74,9 @@ public sealed class ServerChecker
     /// <param name="countErrors">Reads the log, and returns <see cref="LogChecks.ErrorCount"/>.</param>
     public async Task<IEnumerable<Finding>> CheckSessionsAsync(CheckedMember member, Func<long> countErrors)
     {
-        var findings = await ObserveSessionsAsync(member, countErrors());
+        // The count only confirms an error that is already known, so a healthy server needs no extra read of its log.
+        var hasErrors = member.Faults.Any() || member.RecurringError is not null;
+        var findings = await ObserveSessionsAsync(member, hasErrors ? countErrors() : 0);
         if (!_commits.IsUndecided)
         {
             return findings;
