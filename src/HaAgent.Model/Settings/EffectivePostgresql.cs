@@ -92,7 +92,7 @@ public static class EffectivePostgresql
         var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
         foreach (var (name, value) in dynamicParameters ?? [])
         {
-            if (!DerivedParameters.Contains(name))
+            if (GetReplacementSetting(name) is null)
             {
                 merged[name] = value?.DeepClone();
             }

@@ -293,9 +293,9 @@ public sealed class PostgresEffectiveConfiguration
     {
         foreach (var role in (string[])["primary", "replica", "standby_leader"])
         {
-            // The message is Patroni's.
+            // The message is Patroni's. CheckedConfig reports such keys in the dynamic configuration.
             warnings.AddRange(
-                ReadMap(_merged["parameters_" + role])
+                ReadMap(Local.Section["parameters_" + role])
                     .Keys.Where(ControlledParameters.IsControlled)
                     .Select(name => $"Role-based config attempted to override protected parameter '{name}', ignoring")
             );

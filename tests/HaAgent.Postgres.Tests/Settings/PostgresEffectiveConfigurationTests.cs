@@ -127,9 +127,27 @@ public class PostgresEffectiveConfigurationTests
         Assert.Equal("100", configuration.GetParameters(isPrimary: false)["max_connections"]);
         Assert.Equal(["primary"], configuration.GetHbaLines(isPrimary: true));
         Assert.Equal(["all"], configuration.GetHbaLines(isPrimary: false));
+    }
+
+    /// <summary>The validation of the dynamic configuration has its own warnings for these parameters.</summary>
+    [Fact]
+    public void WarnsOfIgnoredParameters_OnlyIfTheyAreLocal()
+    {
+        var local = PostgresTestConfig.CreateMinimal();
+        local["postgresql"]!["parameters"] = new JsonObject { ["config_file"] = "/a" };
+        local["postgresql"]!["parameters_primary"] = new JsonObject { ["max_connections"] = 500 };
+        var dynamicSection = new JsonObject
+        {
+            ["parameters"] = new JsonObject { ["data_directory"] = "/b" },
+            ["parameters_replica"] = new JsonObject { ["max_wal_senders"] = 50 },
+        };
+
         Assert.Equal(
-            ["Role-based config attempted to override protected parameter 'max_connections', ignoring"],
-            configuration.Warnings
+            [
+                "postgresql.parameters.config_file = '/a' has no effect: postgresql.config_dir sets that path",
+                "Role-based config attempted to override protected parameter 'max_connections', ignoring",
+            ],
+            Build(local, dynamicSection).Warnings
         );
     }
 
