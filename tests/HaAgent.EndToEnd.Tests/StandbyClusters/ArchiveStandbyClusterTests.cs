@@ -20,7 +20,7 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
             Path.Combine(Cluster.RootDirectory, "archive"),
             (UnixFileMode)0b111_000_000
         );
-        var restoreCommand = $"cp {archive}/%f %p";
+        var restoreCommand = $"sleep 0.3; cp {archive}/%f %p";
 
         // The command is unknown to the agent's configuration. A promoted copy of this server inherits it.
         await east.QueryAsync(
@@ -114,8 +114,8 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
 
     private async Task<TestNode> StartMemberAsync(string name, JsonObject? standbyCluster)
     {
-        // The agent recognizes the end of the archive by this wait, which PostgreSQL skips if an attempt takes longer.
-        var parameters = new JsonObject { ["archive_mode"] = "on", ["wal_retrieve_retry_interval"] = "2s" };
+        // restore_command takes longer than this interval, so PostgreSQL never waits at the end of the archive.
+        var parameters = new JsonObject { ["archive_mode"] = "on", ["wal_retrieve_retry_interval"] = "200ms" };
         var dcs = new JsonObject { ["postgresql"] = new JsonObject { ["parameters"] = parameters } };
         if (standbyCluster is not null)
         {

@@ -179,7 +179,11 @@ internal static class StatusDocument
                 ["replayed_timestamp"] = replayedAt,
                 ["paused"] = sql.ReplayPaused,
             };
-        position[PeerStatusParser.ReplayingLocalWalKey] = JsonText.Flag(sql.IsReplayingLocalWal);
+
+        // A standby leader that follows only an archive never waits for WAL if restore_command takes longer than
+        // wal_retrieve_retry_interval. Only its files then show that it has replayed all of them.
+        var isAtEndOfFiles = node.Role == PostgresRole.StandbyLeader && sql.NextRecord is { IsValid: false };
+        position[PeerStatusParser.ReplayingLocalWalKey] = JsonText.Flag(sql.IsReplayingLocalWal && !isAtEndOfFiles);
         return position.WithoutNulls(except: "replayed_timestamp");
     }
 
