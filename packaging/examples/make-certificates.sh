@@ -26,7 +26,9 @@ grep -v -e '^#' -e '^$' hosts | while read -r address host _; do
   directory=$host/ssl/demo
   mkdir -p "$directory"
   cp ca.crt "$directory"
+  # Before version 15, libpq looks for an IP address only among the DNS names.
+  names=DNS:$host,DNS:$address,IP:$address$shared_names
   new_certificate -days 825 -subj "/CN=$host" -CA ca.crt -CAkey ca.key \
     -keyout "$directory/host.key" -out "$directory/host.crt" \
-    -addext "subjectAltName=DNS:$host,IP:$address$shared_names" -addext 'extendedKeyUsage=serverAuth,clientAuth'
+    -addext "subjectAltName=$names" -addext 'extendedKeyUsage=serverAuth,clientAuth'
 done
