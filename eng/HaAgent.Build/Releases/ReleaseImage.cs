@@ -27,7 +27,7 @@ internal sealed class ReleaseImage(ProcessScope scope, CancellationToken cancell
         return "localhost/base";
     }
 
-    /// <summary>Builds the image, checks that the agent runs in it, and writes it as an OCI archive.</summary>
+    /// <summary>Builds the image, checks the version that runs in it, and writes it as an OCI archive.</summary>
     public async Task WriteAsync(string baseImage, string name, string version, string directory)
     {
         var tag = $"{name}:{version}";
@@ -40,7 +40,12 @@ internal sealed class ReleaseImage(ProcessScope scope, CancellationToken cancell
             "."
         );
         await RunAsync("from", "--pull=never", "--name=trial", tag);
-        await RunAsync("run", "trial", "haagent", "--version");
+        var printed = await RunAsync("run", "trial", "haagent", "--version");
+        if (!printed.Split('\n').Contains($"haagent {version}"))
+        {
+            throw new BuildException($"The image should contain haagent {version}, but it prints: {printed}");
+        }
+
         await RunAsync("push", tag, $"oci-archive:{directory}/haagent-{version}-image-amd64.tar:{tag}");
     }
 
