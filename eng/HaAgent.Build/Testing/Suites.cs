@@ -122,13 +122,18 @@ internal static class Suites
                 new("DOTNET_TieredPGO", "1"),
                 new("DOTNET_TC_CallCountThreshold", "100"),
             ],
-            Timeout = TimeSpan.FromHours(3),
+            Timeout = TimeSpan.FromHours(1),
         };
 
     public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
 
     public static TestSuite FullSimulation { get; } =
-        Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
+        Simulation
+            .WithVariable("HAAGENT_SIM_HISTORIES", "1000")
+            .WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}") with
+        {
+            Timeout = TimeSpan.FromHours(4),
+        };
 
     /// <summary>Returns <see cref="Clusters"/> with the programs for the upgrades, if they are available.</summary>
     public static async Task<TestSuite> PrepareClustersAsync(TestSummary summary, CancellationToken cancellation)
