@@ -50,6 +50,7 @@ public sealed class SignedReleaseTests(ThrowawayRelease release) : IClassFixture
           gather_facts: false
           tasks:
             - import_role: {name: haagent.cluster.haagent, tasks_from: platform}
+            - import_role: {name: haagent.cluster.haagent, tasks_from: fetch_package}
             - import_role: {name: haagent.cluster.haagent, tasks_from: agent_package}
         END
         """;

@@ -2,6 +2,9 @@
 - name: Identify the operating system
   ansible.builtin.import_tasks: platform.yml
 
+- name: Fetch HaAgent's package
+  ansible.builtin.import_tasks: fetch_package.yml
+
 - name: Check that all hosts take part
   ansible.builtin.assert:
     that: ansible_play_batch | sort == groups[haagent_group] | difference(_haagent_leaving) | sort

@@ -2,6 +2,9 @@
 - name: Identify the operating system
   ansible.builtin.import_tasks: platform.yml
 
+- name: Fetch HaAgent's package
+  ansible.builtin.import_tasks: fetch_package.yml
+
 - name: Upgrade the members
   when: _haagent_is_member
   vars:
