@@ -272,7 +272,7 @@ public sealed class PostgresTlsConnectionTests
 
         var configuration = PostgresEffectiveConfiguration.Build(PostgresOptions.Read(changed, "demo", "b"), []);
 
-        // A probe has a long login timeout. The first handshake of a process loads all of the system's CA certificates.
+        // Use the probe's longer login timeout, because the first TLS handshake can be slow on a busy machine.
         await using var source = new PostgresConnections(() => configuration).CreateProbeSource(
             pidFile: null,
             "test",

@@ -181,7 +181,7 @@ internal static class StatusDocument
             };
 
         // A standby leader that follows only an archive never waits for WAL if restore_command takes longer than
-        // wal_retrieve_retry_interval. Only its files then show that it has replayed all of them.
+        // wal_retrieve_retry_interval. So also treat replay as finished if pg_wal has no valid next record.
         var isAtEndOfFiles = node.Role == PostgresRole.StandbyLeader && sql.NextRecord is { IsValid: false };
         position[PeerStatusParser.ReplayingLocalWalKey] = JsonText.Flag(sql.IsReplayingLocalWal && !isAtEndOfFiles);
         return position.WithoutNulls(except: "replayed_timestamp");
