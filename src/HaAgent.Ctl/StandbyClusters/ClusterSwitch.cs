@@ -145,6 +145,8 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
             return refusal.Describe();
         }
 
+        // The check has proved that the target's WAL ends with a shutdown checkpoint, but that could be an earlier
+        // one. A source that shut down cleanly starts replay at its last one, so it never reports a lower LSN.
         var final = source.Survey.Reports.Max(report => report.Answer?.Position ?? Lsn.Unknown);
         if (target.Survey.LeaderPosition < final)
         {
