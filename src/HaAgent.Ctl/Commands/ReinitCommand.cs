@@ -151,6 +151,7 @@ internal sealed class ReinitCommand : CtlCommand
         // Both progress messages use patronictl's wording.
         var printedCount = 0;
         var stoppedPolls = waitingFor.ToDictionary(member => member.Name, _ => 0);
+        var printedProblems = new HashSet<string>();
         var isInteractive = !context.IsPatronictl && AnsiColor.SupportsEscapes(context.Terminal, context.GetVariable);
         var bars = waitingFor.ToDictionary(
             member => member.Name,
@@ -174,6 +175,11 @@ internal sealed class ReinitCommand : CtlCommand
                 var response = await context.Api.SendAsync(HttpMethod.Get, member, "patroni");
                 var status = MemberReport.Parse(NodeName.None, response.Text);
                 UpdateProgress(bars[member.Name], status);
+                if (!isInteractive && !context.IsPatronictl)
+                {
+                    PrintNewProblem(context, member.Name, status, printedProblems);
+                }
+
                 var state = status.State is { } text ? WireFormat.ParseState(text) : PostgresState.CreatingReplica;
                 var isComplete = context.IsPatronictl || state == PostgresState.Running;
                 if (!isComplete && state == PostgresState.Starting)
@@ -192,6 +198,21 @@ internal sealed class ReinitCommand : CtlCommand
                     waitingFor.Remove(member);
                 }
             }
+        }
+    }
+
+    /// <summary>Shows the reason for a long wait in a script's log, where there is no progress bar.</summary>
+    private static void PrintNewProblem(
+        CtlContext context,
+        NodeName member,
+        MemberReport status,
+        HashSet<string> printed
+    )
+    {
+        var line = PrintableText.Escape($"{member}: {status.Problem}");
+        if (status.Problem is not null && printed.Add(line))
+        {
+            context.Terminal.Error.Write($"{line}\n");
         }
     }
 

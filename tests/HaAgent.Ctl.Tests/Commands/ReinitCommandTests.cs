@@ -193,6 +193,21 @@ public class ReinitCommandTests
     }
 
     [Fact]
+    public async Task PrintsProblemOnce_WhenOutputIsNotATerminal()
+    {
+        await using var member = new FakeMemberApi([
+            (200, ""),
+            .. Enumerable.Repeat((503, """{"state":"starting","haagent":{"problem":"WAL is missing"}}"""), 3),
+            (200, """{"state":"running","haagent":{"replica_created":true}}"""),
+        ]);
+        var ctl = new InProcessCtl(SampleClusters.ThreeMembers(member.Url));
+
+        var result = await ctl.RunAsync("reinit", "batman", "n1", "--force", "--wait");
+
+        Assert.Equal((0, "n1: WAL is missing\n"), (result.ExitCode, result.Error));
+    }
+
+    [Fact]
     public async Task Fails_WhenMemberStartsWithItsOldData()
     {
         await using var member = new FakeMemberApi(
