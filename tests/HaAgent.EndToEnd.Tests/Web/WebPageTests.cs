@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Web;
@@ -24,7 +25,8 @@ public sealed class WebPageTests : ClusterTestBase
         var replicas = Cluster.Nodes.Where(node => node != leader).ToList();
         var (host, candidate) = (replicas[0], replicas[1]);
         await browser.OpenAsync(host.Configuration.WebUrl!);
-        await browser.WaitForTextAsync("#answer-failover", "At risk etcd has fewer than three servers");
+        var dcsName = Cluster.Dcs.Kind.GetName();
+        await browser.WaitForTextAsync("#answer-failover", $"At risk {dcsName} has fewer than three servers");
         await browser.WaitForTextAsync("#standbys", "2 of 2 streaming");
         await browser.WaitForTextAsync("#lag .legend", candidate.Name);
         await browser.WaitForTextAsync("#config h3 + .settings dd", "fast 5 s");
