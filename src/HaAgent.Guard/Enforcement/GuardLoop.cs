@@ -150,6 +150,7 @@ internal sealed class GuardLoop(
             return false;
         }
 
+        _terminator.Complete(); // the last process may have exited since the last scan
         record.Reset();
         return true;
     }
