@@ -76,7 +76,8 @@ public static class Eventually
                 lastError = $" (last: {e.GetType().Name}: {e.Message})";
             }
 
-            if (Clock.GetElapsedTime(started) >= timeout)
+            // The result of a slow attempt is stale, so only an attempt that began after the timeout is the last one.
+            if (Clock.GetElapsedTime(started, attemptStarted) >= timeout)
             {
                 throw new TimeoutException(
                     $"Timed out after {timeout.TotalSeconds:0.#} s waiting until {description}{lastError}."

@@ -72,8 +72,9 @@ public static class Ports
         try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+
+            // Do not listen. A child that another thread forks now would occupy the port until it calls exec.
             socket.Bind(new IPEndPoint(IPAddress.Any, port));
-            socket.Listen();
             return true;
         }
         catch (SocketException)

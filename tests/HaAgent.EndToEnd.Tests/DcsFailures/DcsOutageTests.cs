@@ -47,7 +47,7 @@ public class DcsOutageTests : ClusterTestBase
         await Cluster.Dcs.KillAllAsync();
         var outageStart = TimeProvider.System.GetTimestamp();
         await Eventually.HoldsAsync("no node is writable", LongTimeout, async () =>
-            (await Cluster.GetWritableNodesAsync()).Count == 0
+            (await Cluster.GetWritableNodesAsync(responsive: Cluster.Nodes)).Count == 0
         );
         var writableFor = TimeProvider.System.GetElapsedTime(outageStart);
         TestArtifacts.RecordMeasurement(
@@ -73,7 +73,7 @@ public class DcsOutageTests : ClusterTestBase
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
-        Assert.Single(await Cluster.GetWritableNodesAsync());
+        Assert.Single(await Cluster.GetWritableNodesAsync(responsive: Cluster.Nodes));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
     }

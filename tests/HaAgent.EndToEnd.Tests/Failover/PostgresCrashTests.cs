@@ -54,7 +54,7 @@ public class PostgresCrashTests : ClusterTestBase
             "1 s plus crash recovery"
         );
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
-        Assert.Single(await Cluster.GetWritableNodesAsync());
+        Assert.Single(await Cluster.GetWritableNodesAsync(responsive: Cluster.Nodes));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
     }

@@ -18,8 +18,8 @@ public class PrimaryHostLossTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
 
         var key = await Cluster.ReadLeaderKeyAsync();
+        var lostAt = Clock.GetTimestamp(); // read first, so that the lease lasts at least remainingTtl from here
         var remainingTtl = await Cluster.Dcs.GetRemainingTtlAsync(key);
-        var lostAt = Clock.GetTimestamp();
         await oldLeader.KillHostAsync();
 
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);

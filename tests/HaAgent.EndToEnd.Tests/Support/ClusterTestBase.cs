@@ -131,5 +131,5 @@ public abstract class ClusterTestBase : IAsyncLifetime
 
     /// <summary>Asserts that exactly the named nodes accept writes.</summary>
     protected async Task AssertWritableAsync(params string[] names) =>
-        Assert.Equal(names, await Cluster.GetWritableNodesAsync());
+        Assert.Equal(names, await Cluster.GetWritableNodesAsync(responsive: [.. names.Select(name => Cluster[name])]));
 }

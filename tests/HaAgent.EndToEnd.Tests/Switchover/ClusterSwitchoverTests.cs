@@ -118,7 +118,9 @@ public class ClusterSwitchoverTests : ClusterTestBase
                 (await haproxy.GetUpServersAsync(write: true)).SequenceEqual([oldLeader.Name])
                 && (await haproxy.GetUpServersAsync(write: false)).Count == 2
         );
-        await using var session = new NpgsqlConnection(Cluster.GetHaProxyConnectionString(haproxy.WritePort));
+        await using var session = new NpgsqlConnection(
+            Cluster.GetHaProxyConnectionString(haproxy.WritePort) + ";Timeout=15"
+        );
         await session.OpenAsync();
         await using var writer = Cluster.StartWriterThroughHaProxy(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
@@ -147,7 +149,9 @@ public class ClusterSwitchoverTests : ClusterTestBase
             await using var command = new NpgsqlCommand($"INSERT INTO {WriterClient.Table} VALUES (-2)", session);
             await command.ExecuteNonQueryAsync();
         });
-        await using var readSession = new NpgsqlConnection(Cluster.GetHaProxyConnectionString(haproxy.ReadPort));
+        await using var readSession = new NpgsqlConnection(
+            Cluster.GetHaProxyConnectionString(haproxy.ReadPort) + ";Timeout=15"
+        );
         await readSession.OpenAsync();
         await using var inRecovery = new NpgsqlCommand("SELECT pg_is_in_recovery()", readSession);
         Assert.Equal(true, await inRecovery.ExecuteScalarAsync());

@@ -316,9 +316,15 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Returns the names of the nodes that accept writes now. More than one means split-brain.</summary>
-    public async Task<IReadOnlyList<string>> GetWritableNodesAsync()
+    public Task<IReadOnlyList<string>> GetWritableNodesAsync() => GetWritableNodesAsync(responsive: []);
+
+    /// <inheritdoc cref="GetWritableNodesAsync()"/>
+    /// <param name="responsive">Nodes that are neither suspended nor partitioned, so a slow login is awaited.</param>
+    public async Task<IReadOnlyList<string>> GetWritableNodesAsync(IReadOnlyList<TestNode> responsive)
     {
-        var results = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync())));
+        var results = await Task.WhenAll(
+            _nodes.Select(async n => (n.Name, Writable: await n.CheckWritableAsync(responsive.Contains(n))))
+        );
         return [.. results.Where(a => a.Writable).Select(a => a.Name)];
     }
 

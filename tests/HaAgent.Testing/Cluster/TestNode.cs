@@ -14,6 +14,12 @@ public sealed partial class TestNode : IAsyncDisposable
 {
     private const int CommandTimeoutSeconds = 5;
 
+    /// <summary>The login timeout for a server that may be suspended or unreachable.</summary>
+    private const int ProbeTimeoutSeconds = 2;
+
+    /// <summary>The login timeout for a server that is expected to respond.</summary>
+    private const int LoginTimeoutSeconds = 15;
+
     private readonly List<ChildProcess> _runs = [];
     private readonly AgentBlocker? _blocker;
 
@@ -96,7 +102,7 @@ public sealed partial class TestNode : IAsyncDisposable
             Password = configuration.SuperuserPassword,
             SslMode = SslMode.Disable,
             Pooling = false,
-            Timeout = 2,
+            Timeout = ProbeTimeoutSeconds,
             CommandTimeout = CommandTimeoutSeconds,
             CancellationTimeout = -1, // do not wait for a hung server to confirm a cancellation
         }.ConnectionString;
@@ -261,9 +267,11 @@ public sealed partial class TestNode : IAsyncDisposable
         }
     }
 
-    public async Task<NpgsqlConnection> ConnectAsync()
+    public Task<NpgsqlConnection> ConnectAsync() => LogInAsync(LoginTimeoutSeconds);
+
+    private async Task<NpgsqlConnection> LogInAsync(int timeoutSeconds)
     {
-        var connection = new NpgsqlConnection(ConnectionString);
+        var connection = new NpgsqlConnection($"{ConnectionString};Timeout={timeoutSeconds}");
         try
         {
             await connection.OpenAsync();
@@ -291,13 +299,18 @@ public sealed partial class TestNode : IAsyncDisposable
     }
 
     /// <summary>Returns whether the server accepts writes now. An unreachable server is not writable.</summary>
-    public async Task<bool> IsWritableAsync()
+    public Task<bool> IsWritableAsync() => CheckWritableAsync(isResponsive: false);
+
+    internal async Task<bool> CheckWritableAsync(bool isResponsive)
     {
         try
         {
-            return await QueryAsync(
-                    "SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'"
-                ) == "t";
+            await using var connection = await LogInAsync(isResponsive ? LoginTimeoutSeconds : ProbeTimeoutSeconds);
+            await using var command = new NpgsqlCommand(
+                "SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'",
+                connection
+            );
+            return await command.ExecuteScalarAsync() is true;
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
         {

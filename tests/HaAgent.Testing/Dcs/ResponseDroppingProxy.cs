@@ -69,9 +69,9 @@ public sealed class ResponseDroppingProxy : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
+        await _accepting;
         _listener.Dispose();
         CloseConnections();
-        await _accepting;
         await Task.WhenAll(_relays);
         _stop.Dispose();
     }

@@ -18,7 +18,7 @@ internal sealed class EtcdGateway : IDisposable
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false })
     {
-        Timeout = TimeSpan.FromSeconds(3),
+        Timeout = TimeSpan.FromSeconds(15),
     };
 
     private bool _isAuthEnabled;

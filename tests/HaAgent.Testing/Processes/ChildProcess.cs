@@ -121,7 +121,10 @@ public sealed class ChildProcess : IAsyncDisposable
     /// <summary>Sends SIGKILL to every process in the session.</summary>
     public async Task KillSessionAsync()
     {
-        LinuxProcesses.KillAll(() => LinuxProcesses.FindBySession(Pid));
+        // A process that has just started may not have called setsid yet.
+        LinuxProcesses.KillAll(() =>
+            [.. LinuxProcesses.GetAll().Where(p => p.Session == Pid || (p.Pid == Pid && !HasExited))]
+        );
         await WaitForExitAsync(KillTimeout);
     }
 

@@ -77,7 +77,8 @@ public static class LinuxProcesses
     /// </summary>
     public static void KillAll(Func<IReadOnlyList<LinuxProcess>> find)
     {
-        for (var round = 0; round < 200; round++)
+        // A killed process exits only when it is scheduled, which can take seconds under load.
+        for (var round = 0; round < 3000; round++)
         {
             var found = find();
             if (found.Count == 0)
