@@ -15,7 +15,11 @@ public class PromiseFileTests
 
     private static Instant Now => Instant.Now(TestServer.Clock);
 
-    private static FailsafePromise CreatePromise(TimeSpan length) => new(new("a leader"), Now, Now + length);
+    private static FailsafePromise CreatePromise(TimeSpan length)
+    {
+        var now = Now;
+        return new(new("a leader"), now, now + length);
+    }
 
     [Fact]
     public async Task SurvivesAgentRestart()
@@ -66,7 +70,10 @@ public class PromiseFileTests
             $"{Guid.NewGuid()} {parts[1].Replace(parts[1].Split(' ')[0], "17", StringComparison.Ordinal)}",
             TestServer.Cancellation
         );
-        Assert.InRange(OpenFile(a).Read()!.Until - Now, Ttl * 0.9, Ttl);
+        var before = Now;
+        var until = OpenFile(a).Read()!.Until;
+
+        Assert.InRange(until - before, Ttl, Ttl + (Now - before));
     }
 
     [Fact]
