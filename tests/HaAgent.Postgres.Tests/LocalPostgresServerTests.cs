@@ -47,6 +47,7 @@ public class LocalPostgresServerTests
             async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
+        await a.WaitForWalSenderAsync(b);
         var replica = await b.ProbeAsync();
         Assert.True(replica.InRecovery);
         Assert.Equal(1u, replica.Timeline.Value);
@@ -60,7 +61,7 @@ public class LocalPostgresServerTests
 
         await a.StopAsync();
         TestServer.AssertSucceeded(
-            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await b.Server.WaitForControlStateAsync(

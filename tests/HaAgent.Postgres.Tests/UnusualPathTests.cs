@@ -8,6 +8,7 @@ using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Rewind;
 using HaAgent.Postgres.Settings;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -36,7 +37,7 @@ public sealed class UnusualPathTests : IDisposable
     {
         // A shell stands in for the server. It blocks until its standard input is closed.
         var executable = _directory.GetFilePath("postgres");
-        File.Copy("/bin/sh", executable);
+        TestExecutable.Copy("/bin/sh", executable);
         using var process = Process.Start(
             new ProcessStartInfo(executable, ["-c", "echo; read _", argument])
             {

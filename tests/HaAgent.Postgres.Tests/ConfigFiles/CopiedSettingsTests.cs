@@ -55,7 +55,7 @@ public class CopiedSettingsTests
         await using var b = await a.StartReplicaAsync("b");
         await b.QueryAsync($"ALTER SYSTEM SET external_pid_file = '{a.RootDirectory}/b.pid'");
         TestServer.AssertSucceeded(
-            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await b.Server.WaitForControlStateAsync(

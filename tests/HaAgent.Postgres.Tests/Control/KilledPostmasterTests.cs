@@ -23,7 +23,8 @@ public class KilledPostmasterTests
         await using var client = await source.OpenConnectionAsync(TestServer.Cancellation);
         var backends = ProcScan.FindServerProcesses([a.Options.DataDirectory]).FindAll(process => process.IsChild);
         Assert.Contains(backends, process => process.Pid == client.ProcessID);
-        backends.ForEach(process => Send(process.Pid, PidFd.SigStop)); // A stopped process reacts only to SIGKILL.
+        // A stopped process reacts only to SIGKILL. A short-lived backend may have exited since the scan.
+        backends.ForEach(process => TrySend(process.Pid, PidFd.SigStop));
         var survivors = new TaskCompletionSource<List<ProcEntry>>(TaskCreationOptions.RunContinuationsAsynchronously);
         a.Server.Changed += () =>
         {
@@ -119,7 +120,7 @@ public class KilledPostmasterTests
             a.Pid,
             ProcScan.FindServerProcesses([a.Options.DataDirectory]).FindAll(process => process.IsChild)
         );
-        backends.ForEach(process => Send(process.Pid, PidFd.SigStop));
+        backends.ForEach(process => TrySend(process.Pid, PidFd.SigStop));
 
         await a.RestartAgentAsync(async () =>
         {

@@ -129,6 +129,7 @@ public partial class DivergedWalSaverTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
+        await a.WaitForWalSenderAsync(b);
         await a.StopAsync();
         await DivergenceSetup.PromoteAsync(b);
 

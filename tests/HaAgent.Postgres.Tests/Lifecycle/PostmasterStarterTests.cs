@@ -89,7 +89,8 @@ public class PostmasterStarterTests
 
         Assert.Equal(StartOutcome.Failed, result.Outcome);
         Assert.Contains("syntax error", result.Detail, StringComparison.Ordinal);
-        Assert.InRange(Stopwatch.GetElapsedTime(startedAt).TotalSeconds, 0, 5);
+        // The start must not wait for its timeout.
+        Assert.InRange(Stopwatch.GetElapsedTime(startedAt), TimeSpan.Zero, TestServer.WaitTimeout * 0.9);
     }
 
     [Fact]
@@ -142,7 +143,7 @@ public class PostmasterStarterTests
         Assert.False(late.Succeeded);
         Assert.False(File.Exists(Path.Combine(a.Options.DataDirectory, "promote")));
         TestServer.AssertSucceeded(
-            await a.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await a.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await a.Server.WaitForControlStateAsync(

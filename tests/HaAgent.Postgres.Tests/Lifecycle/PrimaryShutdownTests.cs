@@ -13,7 +13,7 @@ public class PrimaryShutdownTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
-        await WaitForWalSenderAsync(a);
+        await a.WaitForWalSenderAsync(b);
         // Without this write, the base backup's switch record would directly precede the checkpoint.
         await a.QueryAsync("CREATE TABLE t()");
         await a.StopAsync();
@@ -34,7 +34,7 @@ public class PrimaryShutdownTests
             configuration["postgresql"]!["parameters"]!["archive_command"] = "true";
         });
         await using var b = await a.StartReplicaAsync("b");
-        await WaitForWalSenderAsync(a);
+        await a.WaitForWalSenderAsync(b);
         await a.QueryAsync("CREATE TABLE t()");
         await a.StopAsync();
 
@@ -83,7 +83,7 @@ public class PrimaryShutdownTests
         await Eventually.HoldsAsync(
             "the shutdown shows progress",
             TestServer.WaitTimeout,
-            async () => await GetWaitAsync() != before,
+            async () => !ListReadySegments().Contains(first) && await GetWaitAsync() != before,
             TestServer.Cancellation
         );
         Assert.Contains(
@@ -114,7 +114,7 @@ public class PrimaryShutdownTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
-        await WaitForWalSenderAsync(a);
+        await a.WaitForWalSenderAsync(b);
         var receiver = LinuxProcesses
             .FindByWorkingDirectory(b.Options.DataDirectory)
             .Single(process => process.Title.Contains("walreceiver", StringComparison.Ordinal))
@@ -199,16 +199,4 @@ public class PrimaryShutdownTests
             .FindByWorkingDirectory(primary.Options.DataDirectory)
             .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
             .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
-
-    /// <summary>
-    /// Waits until the primary reports a streaming walsender. The replica's state is not enough, because the replica
-    /// reports "streaming" before it has requested WAL.
-    /// </summary>
-    private static Task WaitForWalSenderAsync(TestServer primary) =>
-        Eventually.HoldsAsync(
-            "the primary is streaming to its replica",
-            TestServer.WaitTimeout,
-            async () => (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == WalSenderState.Streaming),
-            TestServer.Cancellation
-        );
 }

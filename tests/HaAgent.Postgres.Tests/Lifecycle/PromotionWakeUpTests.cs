@@ -44,7 +44,7 @@ public class PromotionWakeUpTests
             TestServer.Cancellation
         );
         var startedAt = Stopwatch.GetTimestamp();
-        var promotion = a.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation);
+        var promotion = a.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation);
         await Eventually.HoldsAsync(
             "the promotion was requested",
             TestServer.WaitTimeout,

@@ -161,9 +161,7 @@ public class StandbyWithMissingWalTests
                     .Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)),
             TestServer.Cancellation
         );
-        Assert.IsType<SqlReading.Rejecting>(
-            (await b.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).Sql
-        );
+        Assert.IsType<SqlReading.Rejecting>(await b.ProbeSqlAsync());
     }
 
     private static async Task AssertStreamsAfterReloadAsync(TestServer b, TestServer a)

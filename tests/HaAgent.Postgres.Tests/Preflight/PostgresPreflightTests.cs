@@ -4,6 +4,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Preflight;
 
@@ -64,12 +65,7 @@ public class PostgresPreflightTests
         foreach (var executable in (string[])["postgres", "initdb", "pg_controldata", "pg_basebackup"])
         {
             var path = Path.Combine(directory, executable);
-            await File.WriteAllTextAsync(
-                path,
-                "#!/bin/sh\necho 'postgres (PostgreSQL) 12.3'\n",
-                TestServer.Cancellation
-            );
-            File.SetUnixFileMode(path, (UnixFileMode)0b111_000_000);
+            TestExecutable.Write(path, "#!/bin/sh\necho 'postgres (PostgreSQL) 12.3'\n");
         }
 
         Assert.Contains(await CheckAsync(section => section["bin_dir"] = directory), problem =>

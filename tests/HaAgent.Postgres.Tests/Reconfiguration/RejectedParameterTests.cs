@@ -180,12 +180,10 @@ public class RejectedParameterTests
         await using var a = await TestServer.OpenAsync();
         var runLog = Path.Combine(a.RootDirectory, "runs");
         var postgres = Path.Combine(a.RootDirectory, "postgres");
-        await File.WriteAllTextAsync(
+        TestExecutable.Write(
             postgres,
-            $"#!/bin/sh\necho one >>{ShellText.Quote(runLog)}\necho 'FATAL:  it is broken' >&2\nexit 1\n",
-            TestServer.Cancellation
+            $"#!/bin/sh\necho one >>{ShellText.Quote(runLog)}\necho 'FATAL:  it is broken' >&2\nexit 1\n"
         );
-        File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var changed = (JsonObject)a.Configuration.DeepClone();
         changed["postgresql"]!["bin_dir"] = a.RootDirectory;
         var configuration = PostgresEffectiveConfiguration.Build(PostgresOptions.Read(changed, "demo", "a"), []);
@@ -219,16 +217,14 @@ public class RejectedParameterTests
         }
 
         var postgres = Path.Combine(installed, "postgres");
-        await File.WriteAllTextAsync(
+        TestExecutable.Write(
             postgres,
             $"""
             #!/bin/sh
             [ "$1" = --version ] && echo 'postgres (PostgreSQL) 15.99' && exit
             exec {ShellText.Quote(PostgresInstallation.BinDirectory)}/postgres "$@"
-            """,
-            TestServer.Cancellation
+            """
         );
-        File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var upgraded = (JsonObject)a.Configuration.DeepClone();
         upgraded["postgresql"]!["bin_dir"] = installed;
         var cacheFile = Path.Combine(a.Options.DataDirectory, "haagent.parameters.json");

@@ -58,7 +58,7 @@ public class SyncStandbyNamesUpdaterTests
     public async Task BlocksCommitUntilNamesAreCleared()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        await SetAsync(a, "b");
+        await BlockCommitsAsync(a, "b");
         var commit = a.QueryAsync("CREATE TABLE t ()");
         await WaitForBlockedCommitAsync(a);
         Assert.False(commit.IsCompleted);
@@ -69,9 +69,17 @@ public class SyncStandbyNamesUpdaterTests
     [Fact]
     public async Task ReleasesCommitPromptly_WhenNewStandbyHasFlushedIt()
     {
-        await using var a = await TestServer.StartPrimaryAsync();
-        await using var b = await a.StartReplicaAsync("b");
-        await SetAsync(a, "gone");
+        // Neither a periodic reply of the standby nor unrelated WAL may release the commit.
+        var config = PostgresTestConfig.WithParameters(
+            ("wal_receiver_status_interval", "1h"),
+            ("wal_receiver_timeout", "0"),
+            ("wal_sender_timeout", "0"),
+            ("autovacuum", "off")
+        );
+        await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: config);
+        await using var b = await a.StartReplicaAsync("b", dynamicConfig: config);
+        await a.FreezeBackgroundWriterAsync();
+        await BlockCommitsAsync(a, "gone");
         var commit = a.QueryAsync("CREATE TABLE t ()");
         await WaitForBlockedCommitAsync(a);
         var position = await a.QueryAsync("SELECT pg_current_wal_flush_lsn()");
@@ -84,8 +92,7 @@ public class SyncStandbyNamesUpdaterTests
         );
 
         await SetAsync(a, "b");
-        // An idle standby replies only every 10 s, so the commit must not depend on the next regular reply.
-        await commit.WaitAsync(TimeSpan.FromSeconds(3), TestServer.Cancellation);
+        await commit.WaitAsync(TestServer.WaitTimeout, TestServer.Cancellation);
     }
 
     [Fact]
@@ -265,6 +272,14 @@ public class SyncStandbyNamesUpdaterTests
 
     private static async Task SetAsync(TestServer server, string names) =>
         TestServer.AssertSucceeded(await server.Server.SetSyncStandbyNamesAsync(names, TestServer.Cancellation));
+
+    private static async Task BlockCommitsAsync(TestServer server, string names)
+    {
+        await SetAsync(server, names);
+
+        // Commits wait only after the checkpointer has processed the reload, which it does before a checkpoint.
+        await server.QueryAsync("CHECKPOINT");
+    }
 
     private static Task WaitForBlockedCommitAsync(TestServer server) =>
         Eventually.HoldsAsync(

@@ -274,7 +274,7 @@ public class CustomReplicaMethodTests
     internal static string WriteScript(string directory, string name, string dataDirectory, string script)
     {
         var path = Path.Combine(directory, name);
-        File.WriteAllText(
+        TestExecutable.Write(
             path,
             $"""
             #!/bin/sh
@@ -284,7 +284,6 @@ public class CustomReplicaMethodTests
 
             """
         );
-        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return ShellText.Quote(path);
     }
 }

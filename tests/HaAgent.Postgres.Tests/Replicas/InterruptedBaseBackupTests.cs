@@ -172,10 +172,21 @@ public class InterruptedBaseBackupTests
     public async Task UsesShortKeepalive_ToDetectLostLeaderHost()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        await using var b = await TestServer.OpenAsync("b", ThrottleBaseBackup, rootDirectory: a.RootDirectory);
+        // At this rate, the base backup is still running when the test cancels it.
+        await using var b = await TestServer.OpenAsync("b", rootDirectory: a.RootDirectory, change: configuration =>
+            configuration["postgresql"]!["basebackup"] = new JsonArray(
+                new JsonObject { ["max-rate"] = "256k" },
+                new JsonObject { ["checkpoint"] = "fast" }
+            )
+        );
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Cancellation);
         var copying = b.Server.CreateReplicaAsync(new(a.Upstream), cancellation.Token);
-        await WaitUntilNearlyCompleteAsync(b);
+        await Eventually.HoldsAsync(
+            "the first file is copied",
+            TestServer.WaitTimeout,
+            () => File.Exists(Path.Combine(b.Options.DataDirectory, "backup_label")),
+            TestServer.Cancellation
+        );
 
         var timers = GetKeepAliveTimers(a.Options.Port);
         await cancellation.CancelAsync();

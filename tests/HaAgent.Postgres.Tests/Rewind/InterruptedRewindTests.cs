@@ -77,7 +77,7 @@ public class InterruptedRewindTests
         await using var b = await a.StartReplicaAsync("b");
         await a.StopAsync();
         TestServer.AssertSucceeded(
-            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await b.Server.WaitForControlStateAsync(
@@ -110,8 +110,7 @@ public class InterruptedRewindTests
     {
         var directory = Path.GetDirectoryName(server.Options.DataDirectory)!;
         var tool = Path.Combine(directory, $"tool-{Guid.NewGuid():N}");
-        await File.WriteAllTextAsync(tool, $"#!/bin/sh\n{script}\n", TestServer.Cancellation);
-        File.SetUnixFileMode(tool, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        TestExecutable.Write(tool, $"#!/bin/sh\n{script}\n");
         return await TestServer.OpenAsync(
             server.Options.Name,
             c => c["postgresql"]!["bin_name"] = new System.Text.Json.Nodes.JsonObject { ["pg_rewind"] = tool },

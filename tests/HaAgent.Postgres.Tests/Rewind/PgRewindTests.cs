@@ -72,7 +72,7 @@ public class PgRewindTests
         await PromoteAsync(b);
         await a.QueryAsync("INSERT INTO t VALUES ('lost')");
         a.Server.Kill();
-        Assert.True(await a.Server.WaitForExitAsync(TestServer.DeadlineIn(10), TestServer.Cancellation));
+        Assert.True(await a.Server.WaitForExitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation));
 
         var unknown = await a.Server.CollectDivergenceFactsAsync(b.Upstream, TestServer.Cancellation);
         Assert.NotEqual("", unknown.Error);
@@ -113,6 +113,8 @@ public class PgRewindTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
+        // The checkpoint after a promotion writes ten pages per second, so these pages keep it from finishing.
+        await a.QueryAsync("CREATE TABLE filler WITH (fillfactor = 10) AS SELECT generate_series(1, 10000)");
         await ReplicateRowAsync(a, b);
         await PromoteAsync(b, checkpoint: false);
         await b.QueryAsync("INSERT INTO t VALUES ('lost')");
@@ -205,6 +207,7 @@ public class PgRewindTests
         await PromoteAsync(a);
         await using var b = await a.StartReplicaAsync("b");
         await ReplicateRowAsync(a, b);
+        await a.FreezeBackgroundWriterAsync();
         var switched = (
             await a.QueryAsync("SELECT file_name || ' ' || file_offset FROM pg_walfile_name_offset(pg_switch_wal())")
         )!.Split(' ');

@@ -11,7 +11,8 @@ public class RoutineSessionsTests
     public async Task OverlappingWorkOpensSecondSession_OnlyIfFirstIsStuck(bool isStuck)
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
+        var clock = isStuck ? TestServer.Clock : new ExtendedTimeoutClock();
+        using var context = new ServerContext(a.Options, [], clock, a.Log, a.Log);
         var started = new TaskCompletionSource();
         var released = new TaskCompletionSource();
         var first = context.Sessions.RunAsync(

@@ -246,12 +246,12 @@ public class WriteProbeTests
         await using var source = a.CreateDataSource();
         await using var holder = await source.OpenConnectionAsync(TestServer.Cancellation);
         await using var prepare = new NpgsqlCommand(
-            "CREATE TABLE t(); SET commit_delay = 100000; SET commit_siblings = 0",
+            "CREATE TABLE t(is_last bool); SET commit_delay = 100000; SET commit_siblings = 0",
             holder
         );
         await prepare.ExecuteNonQueryAsync(TestServer.Cancellation);
         await using var commits = new NpgsqlCommand(
-            "DO $$BEGIN FOR i IN 1..20 LOOP INSERT INTO t DEFAULT VALUES; COMMIT; END LOOP; END$$",
+            "DO $$BEGIN WHILE NOT EXISTS (SELECT FROM t WHERE is_last) LOOP INSERT INTO t DEFAULT VALUES; COMMIT; END LOOP; END$$",
             holder
         );
         var committing = commits.ExecuteNonQueryAsync(TestServer.Cancellation);
@@ -265,7 +265,7 @@ public class WriteProbeTests
         Task blocked = Task.CompletedTask;
         await WhileSuspendedAsync(holder.ProcessID, () =>
         {
-            blocked = a.QueryAsync("INSERT INTO t DEFAULT VALUES");
+            blocked = a.QueryAsync("INSERT INTO t VALUES (true)");
             return WaitForFaultAsync(a, WriteFault.WalStalled);
         });
 

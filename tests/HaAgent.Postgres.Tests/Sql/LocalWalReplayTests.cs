@@ -18,6 +18,12 @@ public class LocalWalReplayTests
         // Delay the replay of commits for as long as the test needs.
         await File.AppendAllTextAsync(baseConf, "\nrecovery_min_apply_delay = '1h'\n", TestServer.Cancellation);
         await b.QueryAsync("SELECT pg_reload_conf()");
+        await Eventually.HoldsAsync(
+            "b has reloaded",
+            TestServer.WaitTimeout,
+            async () => await b.QueryAsync("SHOW recovery_min_apply_delay") == "1h",
+            TestServer.Cancellation
+        );
         await a.QueryAsync("CREATE TABLE t AS SELECT generate_series(1, 1000) AS x");
         var end = (await a.ProbeAsync()).Flushed;
         await Eventually.HoldsAsync(

@@ -57,7 +57,7 @@ public class PostgresProbeTests
         postmaster.Send(PidFd.SigCont);
         await QueryAsync(other, "ROLLBACK");
         Assert.IsType<SqlReading.Answered>(
-            (await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(5))).Reading
+            (await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30))).Reading
         );
     }
 

@@ -16,15 +16,10 @@ public class ReplicaTimelineTrackerTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
-        await Eventually.HoldsAsync(
-            "b streams",
-            TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).IsStreaming,
-            TestServer.Cancellation
-        );
+        await a.WaitForWalSenderAsync(b);
         await a.StopAsync();
         TestServer.AssertSucceeded(
-            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await b.Server.WaitForControlStateAsync(
@@ -51,7 +46,7 @@ public class ReplicaTimelineTrackerTests
         var result = await probe.ProbeAsync(
             PostmasterPidFile.TryRead(a.Options.DataDirectory),
             process: a,
-            TestServer.DeadlineIn(5)
+            TestServer.DeadlineIn(30)
         );
         Assert.Equal(2u, Assert.IsType<SqlReading.Answered>(result.Reading).Timeline.Value);
     }

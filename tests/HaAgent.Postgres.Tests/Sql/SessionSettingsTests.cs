@@ -159,8 +159,8 @@ public class SessionSettingsTests
         for (var probe = 0; probe < 3; probe++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(100), TestServer.Cancellation);
-            var reading = await server.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation);
-            Assert.True(reading.Sql is SqlReading.Answered, $"probe {probe}: {reading.Sql}");
+            var sql = await server.ProbeSqlAsync();
+            Assert.True(sql is SqlReading.Answered, $"probe {probe}: {sql}");
         }
     }
 

@@ -37,6 +37,7 @@ public class RemotePrimaryTests
         await b.StartAsync(asPrimary: false, remote);
 
         await WaitForStreamingAsync(b);
+        await a.WaitForWalSenderAsync(b);
         Assert.Equal(
             "b",
             await a.QueryAsync(

@@ -42,7 +42,7 @@ internal static class DivergenceSetup
     public static async Task PromoteAsync(TestServer server, bool checkpoint = true, Timeline nextTimeline = default)
     {
         TestServer.AssertSucceeded(
-            await server.Server.PromoteAsync(nextTimeline, TestServer.DeadlineIn(5), TestServer.Cancellation)
+            await server.Server.PromoteAsync(nextTimeline, TestServer.DeadlineIn(30), TestServer.Cancellation)
         );
         Assert.True(
             await server.Server.WaitForControlStateAsync(

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -9,6 +10,7 @@ using HaAgent.Postgres.Sql;
 using HaAgent.Runtime.Effects;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -157,6 +159,12 @@ internal sealed class TestServer : IAsyncDisposable
             );
             Assert.True(copied.Succeeded, copied.ErrorSummary);
             await test.StartAsync(asPrimary: true);
+            await Eventually.HoldsAsync(
+                "the agent has read the copied directory",
+                WaitTimeout,
+                () => test.Server.Latest.Directory is DataDirectory.Initialized,
+                Cancellation
+            );
             return test;
         }
         catch
@@ -221,11 +229,12 @@ internal sealed class TestServer : IAsyncDisposable
     /// Simulates a restart of the agent by recreating <see cref="Server"/>. PostgreSQL itself is not stopped.
     /// </summary>
     /// <param name="whileStopped">Runs while no agent is attached.</param>
-    public async Task RestartAgentAsync(Func<Task>? whileStopped = null)
+    /// <param name="clock">The clock of the new agent, if it is not the system clock.</param>
+    public async Task RestartAgentAsync(Func<Task>? whileStopped = null, TimeProvider? clock = null)
     {
         await Server.DisposeAsync();
         await (whileStopped?.Invoke() ?? Task.CompletedTask);
-        Server = await LocalPostgresServer.OpenAsync(Options, [], Clock, Log);
+        Server = await LocalPostgresServer.OpenAsync(Options, [], clock ?? Clock, Log);
     }
 
     /// <summary>Returns the first value of a query, run as the superuser through the socket.</summary>
@@ -262,8 +271,51 @@ internal sealed class TestServer : IAsyncDisposable
         return new PostgresProbe(connections, loginFailures, timelines, Clock);
     }
 
-    public async Task<SqlReading.Answered> ProbeAsync() =>
-        Assert.IsType<SqlReading.Answered>((await Server.ProbeAsync(DeadlineIn(5), TestServer.Cancellation)).Sql);
+    public async Task<SqlReading.Answered> ProbeAsync() => Assert.IsType<SqlReading.Answered>(await ProbeSqlAsync());
+
+    /// <summary>Waits for the first probe result that is not a timeout. Any other failure is returned.</summary>
+    /// <remarks>The agent limits a probe and its login to one second, regardless of the caller's deadline.</remarks>
+    public Task<SqlReading> ProbeSqlAsync() =>
+        Eventually.FindAsync<SqlReading>(
+            "the server responds to a probe",
+            WaitTimeout,
+            async () =>
+            {
+                var sql = (await Server.ProbeAsync(DeadlineIn(30), Cancellation)).Sql;
+                var hasTimedOut =
+                    sql is SqlReading.Unknown(var reason) && reason.Contains("timed out", StringComparison.Ordinal);
+                return hasTimedOut ? null : sql;
+            },
+            Cancellation
+        );
+
+    /// <summary>
+    /// Waits until this server's only walsender streams to the replica. The replica's state is not enough, because the
+    /// replica reports "streaming" before it has requested WAL.
+    /// </summary>
+    public Task WaitForWalSenderAsync(TestServer replica) =>
+        Eventually.HoldsAsync(
+            $"{Options.Name} is streaming to {replica.Options.Name}",
+            WaitTimeout,
+            async () =>
+                (await ProbeAsync()).WalSenders is [{ State: WalSenderState.Streaming } sender]
+                && sender.ApplicationName == replica.Options.Name,
+            Cancellation
+        );
+
+    /// <summary>
+    /// Suspends the background writer, which could otherwise write a running-transactions record at any moment.
+    /// </summary>
+    public async Task FreezeBackgroundWriterAsync()
+    {
+        var pid = await Eventually.FindAsync(
+            "an idle background writer",
+            WaitTimeout,
+            () => QueryAsync("SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'BgWriter%'"),
+            Cancellation
+        );
+        LinuxProcesses.Suspend(int.Parse(pid, CultureInfo.InvariantCulture));
+    }
 
     /// <summary>Returns the agent's steps for promoting this server, which need no scripts or settings.</summary>
     internal PromotionSteps CreatePromotionSteps()

@@ -170,6 +170,7 @@ public sealed class PostgresTlsConnectionTests
         await using var b = await a.StartReplicaAsync("b", Change);
 
         await WaitForStreamingAsync(b);
+        await a.WaitForWalSenderAsync(b);
         Assert.Equal(
             "t",
             (

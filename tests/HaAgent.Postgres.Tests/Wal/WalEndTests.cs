@@ -211,7 +211,7 @@ public sealed class WalEndTests
         var checkpointer = await a.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
         LinuxProcesses.Suspend(int.Parse(checkpointer!, CultureInfo.InvariantCulture));
         await a.QueryAsync("SELECT pg_promote()");
-        await FreezeBackgroundWriterAsync(a);
+        await a.FreezeBackgroundWriterAsync();
         await CommitAsync(a, 10);
 
         await AssertEndIsFlushLsnAsync(a, timeline: 2);
@@ -238,7 +238,7 @@ public sealed class WalEndTests
         await a.StartAsync(asPrimary: true);
         await CommitAsync(a, 24_000_000);
         await a.QueryAsync("CHECKPOINT");
-        await FreezeBackgroundWriterAsync(a);
+        await a.FreezeBackgroundWriterAsync();
 
         // This record spans two recycled segments.
         await CommitAsync(a, 1 << 20);
@@ -255,7 +255,7 @@ public sealed class WalEndTests
     {
         await using var a = await StartPrimaryWithoutAutovacuumAsync();
         await using var b = await a.StartReplicaAsync("b");
-        await FreezeBackgroundWriterAsync(a);
+        await a.FreezeBackgroundWriterAsync();
         await FillPageAsync(a, bytesLeft: 16);
         await CommitAsync(a, 100);
         var flushed = await QueryLsnAsync(a, "pg_current_wal_flush_lsn()");
@@ -305,7 +305,7 @@ public sealed class WalEndTests
     private static async Task<TestServer> StartIdlePrimaryAsync()
     {
         var server = await StartPrimaryWithoutAutovacuumAsync();
-        await FreezeBackgroundWriterAsync(server);
+        await server.FreezeBackgroundWriterAsync();
         return server;
     }
 
@@ -341,20 +341,6 @@ public sealed class WalEndTests
         var bytes = (2 * Lsn.PageSize) - 40 - 24 - LongMessageOverhead - bytesLeft;
         var end = await QueryLsnAsync(server, $"pg_logical_emit_message(false, 'p', repeat('x', {bytes}))");
         Assert.Equal((ulong)((2 * Lsn.PageSize) - bytesLeft), end.Value % SegmentSize);
-    }
-
-    /// <summary>
-    /// Suspends the background writer, which could otherwise write a running-transactions record at any moment.
-    /// </summary>
-    private static async Task FreezeBackgroundWriterAsync(TestServer server)
-    {
-        var pid = await Eventually.FindAsync(
-            "an idle background writer",
-            TestServer.WaitTimeout,
-            () => server.QueryAsync("SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'BgWriter%'"),
-            TestServer.Cancellation
-        );
-        LinuxProcesses.Suspend(int.Parse(pid, CultureInfo.InvariantCulture));
     }
 
     /// <summary>Kills the server and waits until the agent has read the end of the WAL.</summary>
