@@ -86,8 +86,12 @@ public abstract class BackendContractTests : DcsContractTests
     /// <summary>Creates the backend for the test's server.</summary>
     protected abstract IDcsBackend CreateBackend(string scope, string memberName);
 
-    protected sealed override IAgentDcs Start(string name) =>
-        CreateBackend(Scope, name).Start(HaSettings.Default.Timing, Clock, new Random(), NullLogger.Instance);
+    protected sealed override IAgentDcs Start(string name)
+    {
+        var defaults = HaSettings.Default.Timing;
+        var timing = defaults with { RetryTimeout = ServerTimeout ?? defaults.RetryTimeout };
+        return CreateBackend(Scope, name).Start(timing, Clock, new Random(), NullLogger.Instance);
+    }
 
     private IOperatorDcs OpenForOperator(string scope) => CreateBackend(scope, memberName: "").OpenForOperator(Clock);
 

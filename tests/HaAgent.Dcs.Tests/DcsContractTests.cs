@@ -26,7 +26,10 @@ public abstract class DcsContractTests
     /// <summary>Whether the DCS has leases and arbitrary names. Kubernetes has neither.</summary>
     protected virtual bool IsKeyValueStore => true;
 
-    protected Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
+    /// <summary>If set, replaces the call timeout and <c>retry_timeout</c>, because a real server can stall.</summary>
+    protected virtual TimeSpan? ServerTimeout => null;
+
+    protected Instant Deadline => Instant.Now(Clock) + (ServerTimeout ?? TimeSpan.FromSeconds(10));
 
     [Theory]
     [InlineData(null)]
@@ -636,7 +639,7 @@ public abstract class DcsContractTests
     protected IAgentDcs StartWithShortLease(string name)
     {
         var agent = StartAgent(name);
-        agent.Configure(ShortTtl, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2));
+        agent.Configure(ShortTtl, TimeSpan.FromSeconds(1), ServerTimeout ?? TimeSpan.FromSeconds(2));
         return agent;
     }
 

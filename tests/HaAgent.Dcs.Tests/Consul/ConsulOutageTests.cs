@@ -99,7 +99,10 @@ public sealed class ConsulOutageTests : ConsulTestBase
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var a = Start("a", $"http://{listener.LocalEndpoint}");
+
+        // Only the first request gets a response, and a timeout of the second would replace the error.
+        var timing = CacheTiming.Default with { RetryTimeout = TimeSpan.FromMinutes(2) };
+        var a = Start("a", $"http://{listener.LocalEndpoint}", timing);
 
         using var client = await listener.AcceptSocketAsync(Cancellation);
         await client.ReceiveAsync(new byte[4096], Cancellation);

@@ -60,6 +60,7 @@ public sealed class ConsulRestoreTests(SharedConsul consul) : ConsulTestBase, IC
     {
         var server = Own(await ConsulServers.StartAsync()).Members[0];
         var a = Start("a", server.ClientUrl);
+        a.CallTimeout = TimeSpan.FromSeconds(60); // One call spans the whole restart of the server.
         var held = await a.LeadAsync();
 
         await server.KillAsync();

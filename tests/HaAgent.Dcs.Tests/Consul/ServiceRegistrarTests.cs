@@ -7,6 +7,7 @@ using HaAgent.Dcs.Tests.Support;
 using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Consul;
 
@@ -57,7 +58,9 @@ public sealed class ServiceRegistrarTests
     public async Task ExitWithdrawsService_OnlyIfServerHasStopped(bool hasStopped)
     {
         await using var consul = await ConsulServers.StartAsync();
-        await using (var member = new RegisteredMember(consul.Members[0], "a", PortOfA))
+
+        // On a stopped clock, the short shutdown timeout cannot abort the deregistration.
+        await using (var member = new RegisteredMember(consul.Members[0], "a", PortOfA, clock: new FakeTimeProvider()))
         {
             member.Become(PostgresRole.Primary);
             await WaitForDnsAsync(consul.Members[0], "primary", PortOfA);
@@ -187,7 +190,13 @@ public sealed class ServiceRegistrarTests
         private readonly ConsulClient _client;
         private readonly ServiceRegistrar _registrar;
 
-        public RegisteredMember(ConsulServer agent, string name, int port, ConsulTestToken? token = null)
+        public RegisteredMember(
+            ConsulServer agent,
+            string name,
+            int port,
+            ConsulTestToken? token = null,
+            TimeProvider? clock = null
+        )
         {
             (_name, _port) = (name, port);
             _section = new JsonObject
@@ -197,8 +206,9 @@ public sealed class ServiceRegistrarTests
                 ["register_service"] = true,
                 ["service_check_interval"] = "99999h",
             };
-            _client = new ConsulClient(ReadOptions(), TimeProvider.System);
-            _registrar = new ServiceRegistrar(_client, () => Instance, TimeProvider.System, _log);
+            clock ??= TimeProvider.System;
+            _client = new ConsulClient(ReadOptions(), clock);
+            _registrar = new ServiceRegistrar(_client, () => Instance, clock, _log);
         }
 
         public ServiceInstance? Instance { get; set; }

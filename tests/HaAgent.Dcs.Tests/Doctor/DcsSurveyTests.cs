@@ -7,6 +7,7 @@ using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Doctor;
 
@@ -60,7 +61,7 @@ public sealed class DcsSurveyTests
         await using var etcd = await EtcdServers.StartAsync(new() { QuotaBytes = 64 << 10 });
         await Assert.ThrowsAnyAsync<Exception>(() => etcd.WriteAsync("/large", new string('x', 128 << 10)));
 
-        var survey = await SurveyAsync("etcd3", new() { ["hosts"] = etcd.Hosts });
+        var survey = await SurveyEtcdAsync(new() { ["hosts"] = etcd.Hosts });
         Assert.Equal(["NOSPACE"], survey.Alarms);
         Assert.Equal("dcs_alarm", FindFaults(survey)[0].Id);
         Assert.False(survey.IsOpen || survey.IsUnencrypted, "Other hosts cannot reach loopback.");
@@ -72,8 +73,7 @@ public sealed class DcsSurveyTests
         await using var etcd = await EtcdServers.StartAsync();
         await etcd.EnableAuthAsync("agent", "right");
         Task<DcsSurvey> LogInAsync(string password) =>
-            SurveyAsync(
-                "etcd3",
+            SurveyEtcdAsync(
                 new()
                 {
                     ["hosts"] = etcd.Hosts,
@@ -112,7 +112,7 @@ public sealed class DcsSurveyTests
             new() { Certificates = TestCertificates.Create(directory.Path) }
         );
 
-        var survey = await SurveyAsync("etcd3", new() { ["url"] = $"https://{etcd.Hosts}" });
+        var survey = await SurveyEtcdAsync(new() { ["url"] = $"https://{etcd.Hosts}" });
 
         Assert.Equal(DcsAvailability.Unreachable, survey.Availability);
         Assert.Equal(28, (Assert.Single(survey.Certificates).Expiry - DateTimeOffset.UtcNow).Days);
@@ -147,11 +147,15 @@ public sealed class DcsSurveyTests
                 .Where(finding => finding.IsFault),
         ];
 
-    private static async Task<DcsSurvey> SurveyAsync(string name, JsonObject section)
+    /// <summary>Surveys a responsive etcd on a stopped clock, so that the short deadline cannot pass.</summary>
+    private static Task<DcsSurvey> SurveyEtcdAsync(JsonObject section) =>
+        SurveyAsync("etcd3", section, new FakeTimeProvider()).WaitAsync(Timeout, TestContext.Current.CancellationToken);
+
+    private static async Task<DcsSurvey> SurveyAsync(string name, JsonObject section, TimeProvider? clock = null)
     {
         await using var dcs = DcsFactory
             .Create(name, section, "demo", @namespace: null, "")
-            .OpenForOperator(TimeProvider.System);
+            .OpenForOperator(clock ?? TimeProvider.System);
         return await dcs.SurveyAsync(TestContext.Current.CancellationToken);
     }
 }

@@ -6,18 +6,20 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
 /// <summary>Tests the client that <c>haagentctl</c> uses, against a real etcd.</summary>
 public sealed class EtcdClientTests : IAsyncLifetime
 {
+    private readonly FakeTimeProvider _stoppedClock = new();
     private EtcdServers _etcd = null!;
     private EtcdOperatorDcs _client = null!;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    private static Instant Deadline => Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(10);
+    private static Instant Deadline => Instant.Now(TimeProvider.System) + EtcdTestAgent.WaitTimeout;
 
     public async ValueTask InitializeAsync()
     {
@@ -102,11 +104,8 @@ public sealed class EtcdClientTests : IAsyncLifetime
     [Fact]
     public async Task ReportsFailure_WhenEtcdIsUnreachable()
     {
-        await using var client = CreateClient("127.0.0.1:1");
-        var reading = await client.ReadFreshAsync(
-            Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1),
-            Cancellation
-        );
+        await using var client = CreateClient("127.0.0.1:1", _stoppedClock);
+        var reading = await ReadOnceAsync(client);
         Assert.Equal(DcsFailure.Unreachable, Assert.IsType<DcsReading.Unavailable>(reading).Failure);
         Assert.NotEqual("", client.LastFailure);
         TestContext.Current.TestOutputHelper?.WriteLine(client.LastFailure);
@@ -118,10 +117,8 @@ public sealed class EtcdClientTests : IAsyncLifetime
         using var httpServer = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         httpServer.Start();
         var accepting = ServeHttpErrorsAsync(httpServer);
-        await using var client = CreateClient($"127.0.0.1:{((System.Net.IPEndPoint)httpServer.LocalEndpoint).Port}");
-        Assert.IsType<DcsReading.Unavailable>(
-            await client.ReadFreshAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation)
-        );
+        await using var client = CreateClient($"{httpServer.LocalEndpoint}", _stoppedClock);
+        Assert.IsType<DcsReading.Unavailable>(await ReadOnceAsync(client));
         httpServer.Stop();
         await accepting;
         Assert.Contains("HTTP", client.LastFailure, StringComparison.Ordinal);
@@ -157,8 +154,14 @@ public sealed class EtcdClientTests : IAsyncLifetime
         Assert.IsType<DcsReading.Available>(await client.ReadFreshAsync(Deadline, Cancellation));
     }
 
-    private static EtcdOperatorDcs CreateClient(string hosts) =>
-        new(EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""), TimeProvider.System);
+    /// <summary>Makes one attempt. It cannot time out on the stopped clock, and no time is left for a retry.</summary>
+    private Task<DcsReading> ReadOnceAsync(EtcdOperatorDcs client) =>
+        client
+            .ReadFreshAsync(Instant.Now(_stoppedClock) + TimeSpan.FromMilliseconds(50), Cancellation)
+            .WaitAsync(EtcdTestAgent.WaitTimeout, Cancellation);
+
+    private static EtcdOperatorDcs CreateClient(string hosts, TimeProvider? clock = null) =>
+        new(EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""), clock ?? TimeProvider.System);
 
     private static async Task ServeHttpErrorsAsync(System.Net.Sockets.TcpListener listener)
     {

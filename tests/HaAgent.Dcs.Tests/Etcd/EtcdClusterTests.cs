@@ -14,11 +14,14 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests failures of members in a three-member etcd cluster.</summary>
 public sealed class EtcdClusterTests : IAsyncLifetime
 {
+    /// <summary>Failed members are noticed soon, and the lease outlasts every test without a renewal.</summary>
     private static readonly CacheTiming Timing = new(
-        TimeSpan.FromSeconds(10),
+        TimeSpan.FromMinutes(10),
         TimeSpan.FromSeconds(2),
         TimeSpan.FromSeconds(4)
     );
+
+    private static readonly CacheTiming ShortLease = Timing with { Ttl = TimeSpan.FromSeconds(10) };
 
     private EtcdServers _etcd = null!;
 
@@ -50,6 +53,7 @@ public sealed class EtcdClusterTests : IAsyncLifetime
         await agent.Dcs.ReloadOptionsAsync(reloaded, EtcdTestAgent.Cancellation);
 
         await _etcd.KillAllAsync();
+        agent.CallTimeout = Timing.RetryTimeout;
 
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
         Assert.Contains(reloaded.Endpoints[0], agent.Connection.Endpoints.All);
@@ -61,10 +65,12 @@ public sealed class EtcdClusterTests : IAsyncLifetime
     [InlineData(2)]
     public async Task RenewsWithinRetryTimeout_WhenFollowerFreezes(int offsetFromLeader)
     {
+        var timing = CacheTiming.Default;
         var frozen = (await FindLeaderIndexAsync() + offsetFromLeader) % 3;
-        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(frozen), Timing);
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(frozen), timing);
         Assert.Equal(LeaseOutcome.Held, (await agent.AcquireAsync()).Outcome);
         _etcd.Members[frozen].Freeze();
+        agent.CallTimeout = timing.RetryTimeout;
         var renewed = await agent.RenewAsync();
         Assert.True(renewed.Outcome == LeaseOutcome.Held, $"{renewed.Outcome}: {renewed.Detail}");
         Assert.NotEqual(_etcd.Members[frozen].Endpoint, agent.Connection.Endpoints.Current.Address.Authority);
@@ -74,10 +80,11 @@ public sealed class EtcdClusterTests : IAsyncLifetime
     public async Task RenewsWithinTtl_WhenEtcdLeaderFreezes()
     {
         var frozen = await FindLeaderIndexAsync();
-        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(frozen), Timing);
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(frozen), ShortLease);
         var held = await agent.AcquireAsync();
         Assert.Equal(LeaseOutcome.Held, held.Outcome);
         _etcd.Members[frozen].Freeze();
+        agent.CallTimeout = Timing.RetryTimeout;
 
         // etcd must elect a new leader first. That may take longer than one retry_timeout, but not longer than the TTL.
         var renewed = await Eventually.FindAsync(
@@ -144,17 +151,18 @@ public sealed class EtcdClusterTests : IAsyncLifetime
     [Fact]
     public async Task ReportsUnknown_UntilQuorumReturns()
     {
-        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(0), Timing);
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(0), ShortLease);
         await agent.AcquireAsync();
         _etcd.Members[1].Freeze();
         _etcd.Members[2].Freeze();
+        agent.CallTimeout = Timing.RetryTimeout;
         var stopwatch = Stopwatch.StartNew();
         var renewed = await agent.RenewAsync();
         Output?.WriteLine(
             $"no majority: {renewed.Outcome} after {stopwatch.Elapsed.TotalSeconds:F2} s ({renewed.Detail})"
         );
         Assert.Equal(LeaseOutcome.Unknown, renewed.Outcome);
-        Assert.True(stopwatch.Elapsed < Timing.RetryTimeout + TimeSpan.FromSeconds(1));
+        Assert.True(stopwatch.Elapsed < ShortLease.Ttl, "The renewal must end before the lease can expire.");
         await Eventually.HoldsAsync(
             "the cache to expire",
             EtcdTestAgent.WaitTimeout,
@@ -177,8 +185,8 @@ public sealed class EtcdClusterTests : IAsyncLifetime
     public async Task ExpiresLeaseNoEarlierThanGuaranteed()
     {
         LeaseResult held;
-        await using var observer = await EtcdTestAgent.StartReadyAsync("b", HostsStartingWith(1), Timing);
-        await using (var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(0), Timing))
+        await using var observer = await EtcdTestAgent.StartReadyAsync("b", HostsStartingWith(1));
+        await using (var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(0), ShortLease))
         {
             await agent.AcquireAsync();
             held = await agent.RenewAsync();
@@ -241,6 +249,7 @@ public sealed class EtcdClusterTests : IAsyncLifetime
         await agent.Dcs.ReadAsync(agent.Deadline, EtcdTestAgent.Cancellation);
         await agent.AcquireAsync();
         shifter.Shift = (_, response) => response is RangeResponse ? 1 : 0;
+        agent.CallTimeout = Timing.RetryTimeout;
         Assert.Equal(LeaseOutcome.Unknown, (await agent.RenewAsync()).Outcome);
     }
 

@@ -13,6 +13,8 @@ public sealed class SharedEtcd : SharedServer<EtcdServers>, IAsyncLifetime
 
 public sealed class EtcdContractTests(SharedEtcd etcd) : BackendContractTests, IClassFixture<SharedEtcd>
 {
+    protected override TimeSpan? ServerTimeout => TimeSpan.FromSeconds(30);
+
     protected override IDcsBackend CreateBackend(string scope, string memberName) =>
         DcsFactory.Create("etcd3", new JsonObject { ["hosts"] = etcd.Value.Hosts }, scope, "service", memberName);
 }

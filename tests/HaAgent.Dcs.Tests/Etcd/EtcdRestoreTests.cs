@@ -19,11 +19,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     private const string Leader = "/service/batman/leader";
 
     /// <summary>The TTL is longer than any wait here, so that no test passes because a lease has expired.</summary>
-    private static readonly CacheTiming Timing = new(
-        TimeSpan.FromMinutes(10),
-        TimeSpan.FromSeconds(10),
-        TimeSpan.FromSeconds(10)
-    );
+    private static readonly CacheTiming Timing = EtcdTestAgent.GenerousTiming;
 
     private readonly TempDirectory _directory = TempDirectory.Create("snapshot");
     private EtcdServers _etcd = null!;
@@ -178,6 +174,9 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         var section = new JsonObject { ["username"] = "haagent", ["password"] = "secret" };
         await using var agent = await StartLeaderAsync("a", section);
         var before = agent.State;
+
+        // A request with the old token can block until its attempt times out.
+        agent.Dcs.Configure(Timing.Ttl, Timing.LoopWait, CacheTiming.Default.RetryTimeout);
 
         await (wipe ? _etcd.WipeAsync() : _etcd.RestoreSnapshotAsync(Snapshot));
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Model.Cluster;
 using HaAgent.Testing;
@@ -11,11 +10,8 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests TLS, IPv6 and authentication against a real etcd.</summary>
 public sealed class EtcdTransportTests : IDisposable
 {
-    private static readonly CacheTiming ShortRetryTiming = new(
-        TimeSpan.FromSeconds(30),
-        TimeSpan.FromSeconds(10),
-        TimeSpan.FromSeconds(3)
-    );
+    /// <summary>For calls that cannot succeed, and that the client may retry until their deadline.</summary>
+    private static readonly TimeSpan FailingCallTimeout = TimeSpan.FromSeconds(3);
 
     private readonly TempDirectory _directory = TempDirectory.Create("tls");
 
@@ -45,10 +41,16 @@ public sealed class EtcdTransportTests : IDisposable
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
         var section = TlsSection(other.CaCertificate);
         section["cert"] = certificates.ClientCertificateWithKey;
-        await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, ShortRetryTiming, section);
+        await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, section: section);
+        agent.CallTimeout = FailingCallTimeout;
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
         Assert.IsType<DcsReading.Unavailable>(agent.Dcs.Latest);
-        Assert.Contains("not signed by a trusted CA", agent.Dcs.LastFailure, StringComparison.Ordinal);
+        await Eventually.HoldsAsync(
+            "the failure mentions the CA",
+            EtcdTestAgent.WaitTimeout,
+            () => agent.Dcs.LastFailure.Contains("not signed by a trusted CA", StringComparison.Ordinal),
+            EtcdTestAgent.Cancellation
+        );
 
         // A call without enough time for the handshake must not replace the cause.
         await agent.Dcs.ReadFreshAsync(
@@ -63,16 +65,12 @@ public sealed class EtcdTransportTests : IDisposable
     {
         var certificates = TestCertificates.Create(_directory.Path);
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
-        await using var agent = EtcdTestAgent.Start(
-            "a",
-            etcd.Hosts,
-            ShortRetryTiming,
-            TlsSection(certificates.CaCertificate)
-        );
+        await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, section: TlsSection(certificates.CaCertificate));
+        agent.CallTimeout = FailingCallTimeout;
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
         await Eventually.HoldsAsync(
             "the failure mentions the certificate",
-            TimeSpan.FromSeconds(15),
+            EtcdTestAgent.WaitTimeout,
             () => agent.Dcs.LastFailure.Contains("certificate", StringComparison.Ordinal),
             cancellationToken: EtcdTestAgent.Cancellation
         );
@@ -127,7 +125,8 @@ public sealed class EtcdTransportTests : IDisposable
         await EtcdCtl.RunAsync(etcd.Hosts, "user", "add", "root:secret");
         await EtcdCtl.RunAsync(etcd.Hosts, "user", "grant-role", "root", "root");
         await EtcdCtl.RunAsync(etcd.Hosts, "auth", "enable");
-        await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, ShortRetryTiming, RootUserSection("hush-hush"));
+        await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, section: RootUserSection("hush-hush"));
+        agent.CallTimeout = FailingCallTimeout;
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
         await Eventually.HoldsAsync(
             "the notice",

@@ -243,7 +243,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     public async Task MovesLeaderKeyToNewLease_WhenTtlChanges()
     {
         var created = _agent.State.Leader!.FirstVersion;
-        _agent.Dcs.Configure(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(5));
+        _agent.Dcs.Configure(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5), EtcdTestAgent.WaitTimeout);
         var renewed = await _agent.RenewAsync();
         Assert.Equal((LeaseOutcome.Held, TimeSpan.FromSeconds(20)), (renewed.Outcome, renewed.GuaranteedFor));
         Assert.Equal((created, renewed.LeaseId), (_agent.State.Leader!.FirstVersion, _agent.State.Leader!.LeaseId));
@@ -271,7 +271,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
         await using var shortTtlAgent = await EtcdTestAgent.StartReadyAsync(
             "c",
             _etcd.Hosts,
-            new CacheTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
+            new CacheTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), EtcdTestAgent.WaitTimeout)
         );
         await shortTtlAgent.WriteMemberAsync("""{"state":"running"}""");
         await shortTtlAgent.WriteMemberAsync("""{"state":"stopped"}""");

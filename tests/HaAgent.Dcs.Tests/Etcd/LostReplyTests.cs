@@ -16,12 +16,10 @@ namespace HaAgent.Dcs.Tests.Etcd;
 /// <summary>Tests requests that etcd applies but whose responses are lost.</summary>
 public sealed class LostReplyTests : IAsyncLifetime
 {
-    private static readonly CacheTiming Timing = new(
-        TimeSpan.FromSeconds(30),
-        TimeSpan.FromSeconds(10),
-        TimeSpan.FromSeconds(6)
-    );
+    private static readonly CacheTiming Timing = EtcdTestAgent.GenerousTiming;
+    private static readonly TimeSpan ShortRetryTimeout = TimeSpan.FromSeconds(6);
 
+    private readonly PausableClock _clock = new();
     private EtcdServers _etcd = null!;
     private ResponseDroppingProxy _proxy = null!;
     private EtcdTestAgent _agent = null!;
@@ -31,12 +29,15 @@ public sealed class LostReplyTests : IAsyncLifetime
     {
         _etcd = await EtcdServers.StartAsync();
         _proxy = new(_etcd.Members[0].ClientPort);
-        _agent = await EtcdTestAgent.StartReadyAsync(
+        _agent = EtcdTestAgent.StartWithChannelWrapper(
             "a",
             _proxy.Endpoint,
             Timing,
-            new JsonObject { ["use_proxies"] = true }
+            wrap: null,
+            new JsonObject { ["use_proxies"] = true },
+            _clock
         );
+        Assert.IsType<DcsReading.Available>(await _agent.Dcs.ReadAsync(_agent.Deadline, EtcdTestAgent.Cancellation));
         _observer = await EtcdTestAgent.StartReadyAsync("w", _etcd.Hosts, Timing);
     }
 
@@ -51,10 +52,16 @@ public sealed class LostReplyTests : IAsyncLifetime
     [Fact]
     public async Task ConfirmsAcquisitionOnRetry()
     {
+        // If the lease were older than a second, the acquisition would wait for a keepalive and not write the key.
+        _clock.Pause();
+
         // Open the lease connection before responses are dropped.
-        await _agent.Dcs.RenewSessionAsync(_agent.Deadline, EtcdTestAgent.Cancellation);
-        _proxy.DropResponses();
+        await _agent
+            .Dcs.RenewSessionAsync(_agent.Deadline, EtcdTestAgent.Cancellation)
+            .WaitAsync(EtcdTestAgent.WaitTimeout, EtcdTestAgent.Cancellation);
+        DropResponses();
         var acquiring = _agent.AcquireAsync();
+        _clock.Resume();
         await Eventually.HoldsAsync(
             "the key to be taken",
             EtcdTestAgent.WaitTimeout,
@@ -71,7 +78,8 @@ public sealed class LostReplyTests : IAsyncLifetime
     public async Task ReportsUnknown_WhenAcquisitionCannotBeConfirmed()
     {
         await _agent.Dcs.RenewSessionAsync(_agent.Deadline, EtcdTestAgent.Cancellation);
-        _proxy.DropResponses();
+        DropResponses();
+        _agent.CallTimeout = ShortRetryTimeout;
         Assert.Equal(LeaseOutcome.Unknown, (await _agent.AcquireAsync()).Outcome);
     }
 
@@ -80,9 +88,11 @@ public sealed class LostReplyTests : IAsyncLifetime
     public async Task DelayedRelease_DoesNotDeleteReacquiredKey()
     {
         var before = await _agent.AcquireAsync();
-        _proxy.DropResponses();
+        DropResponses();
+        _agent.CallTimeout = ShortRetryTimeout;
         Assert.Equal(WriteOutcome.Unknown, await _agent.Dcs.ReleaseAsync(_agent.Deadline, EtcdTestAgent.Cancellation));
         _proxy.StopDroppingResponses();
+        _agent.CallTimeout = EtcdTestAgent.WaitTimeout;
         var again = await _agent.AcquireAsync();
         Assert.Equal(LeaseOutcome.Held, again.Outcome);
         Assert.NotEqual(before.LeaseId, again.LeaseId);
@@ -106,7 +116,7 @@ public sealed class LostReplyTests : IAsyncLifetime
     public async Task ConfirmsLeaderWriteByReadingItBack()
     {
         await _agent.AcquireAsync();
-        _proxy.DropResponses();
+        DropResponses();
         var writing = _agent.Dcs.WriteIfLeaderAsync(
             DcsRecord.Sync,
             """{"leader":"a"}""",
@@ -177,7 +187,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         await _agent.AcquireAsync();
         var endpoint = _agent.Connection.Endpoints.Current;
         var channel = endpoint.GetChannel(EtcdChannelKind.Lease);
-        _proxy.DropResponses();
+        DropResponses();
         var before = Instant.Now(TimeProvider.System);
         var renewing = _agent.RenewAsync();
         await Eventually.HoldsAsync(
@@ -206,7 +216,7 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => _observer.State.Config is not null,
             EtcdTestAgent.Cancellation
         );
-        _proxy.DropResponses();
+        DropResponses();
         var writing = _agent.WriteAsync(DcsRecord.Config, """{"ttl":20}""", _observer.State.Config!.Version);
         await Eventually.HoldsAsync(
             "the write to arrive",
@@ -222,7 +232,7 @@ public sealed class LostReplyTests : IAsyncLifetime
     public async Task RecognizesOwnInitializeKey()
     {
         await _agent.WriteMemberAsync("""{"state":"stopped","role":"uninitialized"}""");
-        _proxy.DropResponses();
+        DropResponses();
         var claiming = _agent.Dcs.CreateAsync(DcsRecord.Initialize, "", _agent.Deadline, EtcdTestAgent.Cancellation);
         await Eventually.HoldsAsync(
             "the claim to arrive",
@@ -241,7 +251,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         await _observer.Dcs.CreateAsync(DcsRecord.Initialize, "", _observer.Deadline, EtcdTestAgent.Cancellation);
         var endpoint = _agent.Connection.Endpoints.Current;
         var channel = endpoint.GetChannel(EtcdChannelKind.Bulk);
-        _proxy.DropResponses();
+        DropResponses();
         var claiming = _agent.Dcs.CreateAsync(DcsRecord.Initialize, "", _agent.Deadline, EtcdTestAgent.Cancellation);
         await Eventually.HoldsAsync(
             "the first attempt to time out",
@@ -285,10 +295,30 @@ public sealed class LostReplyTests : IAsyncLifetime
         );
     }
 
+    /// <summary>Drops the responses, and shortens the attempts that wait for them.</summary>
+    private void DropResponses()
+    {
+        _agent.Dcs.Configure(Timing.Ttl, Timing.LoopWait, ShortRetryTimeout);
+        _proxy.DropResponses();
+    }
+
     /// <summary>Creates a client that simulates requests that were delayed in the network.</summary>
     private EtcdClient CreateDelayedClient() =>
         new(
             EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"),
             _observer.Connection
         );
+
+    /// <summary>The system clock, except that its timestamp stands still during a pause. Timers keep running.</summary>
+    private sealed class PausableClock : TimeProvider
+    {
+        private long _pausedAt;
+
+        public void Pause() => Volatile.Write(ref _pausedAt, GetTimestamp());
+
+        public void Resume() => Volatile.Write(ref _pausedAt, 0);
+
+        public override long GetTimestamp() =>
+            Volatile.Read(ref _pausedAt) is not 0 and var pausedAt ? pausedAt : base.GetTimestamp();
+    }
 }

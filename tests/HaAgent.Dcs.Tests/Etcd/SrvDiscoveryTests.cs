@@ -10,6 +10,7 @@ using HaAgent.Model.Values;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
@@ -144,7 +145,11 @@ public sealed class SrvDiscoveryTests : IAsyncLifetime
 
     private async Task<IReadOnlyList<string>> FindAsync(string section)
     {
-        var discovery = new SrvDiscovery(Options(section), new SrvResolver(_domain.NameServers), TimeProvider.System);
-        return [.. (await discovery.FindAsync(EtcdTestAgent.Cancellation)).Select(url => url.ToString())];
+        // On a stopped clock, the short timeout of the request for the member list cannot elapse.
+        var resolver = new SrvResolver(_domain.NameServers);
+        var urls = await new SrvDiscovery(Options(section), resolver, new FakeTimeProvider())
+            .FindAsync(EtcdTestAgent.Cancellation)
+            .WaitAsync(EtcdTestAgent.WaitTimeout, EtcdTestAgent.Cancellation);
+        return [.. urls.Select(url => url.ToString())];
     }
 }

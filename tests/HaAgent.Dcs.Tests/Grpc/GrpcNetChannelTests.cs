@@ -120,7 +120,8 @@ public sealed class GrpcNetChannelTests
         private GrpcNetChannel? _channel;
         private CancellationToken _pendingRequestToken;
 
-        public GrpcNetChannel Channel => _channel ??= new(new("http://etcd:2379"), this, clock ?? TimeProvider.System);
+        public GrpcNetChannel Channel =>
+            _channel ??= new(new("http://etcd:2379"), this, clock ?? new FakeTimeProvider());
 
         public List<HttpRequestMessage> Requests { get; } = [];
 

@@ -18,13 +18,22 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
     /// <summary>How long a test waits for an asynchronous event.</summary>
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// The timing for tests in which no request has to time out. Most writes get only one attempt, which may take a
+    /// third of <c>retry_timeout</c>.
+    /// </summary>
+    public static readonly CacheTiming GenerousTiming = new(
+        TimeSpan.FromMinutes(10),
+        CacheTiming.Default.LoopWait,
+        WaitTimeout
+    );
+
     private readonly ConcurrentQueue<DcsChange> _changes = new();
 
-    private EtcdTestAgent(EtcdDcs dcs, EtcdConnection connection, TimeSpan callTimeout)
+    private EtcdTestAgent(EtcdDcs dcs, EtcdConnection connection)
     {
         Dcs = dcs;
         Connection = connection;
-        CallTimeout = callTimeout;
         dcs.Changed += _changes.Enqueue;
     }
 
@@ -33,8 +42,8 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
     /// <summary>The underlying connection, for assertions about its state.</summary>
     public EtcdConnection Connection { get; }
 
-    /// <summary>The timeout of each DCS call.</summary>
-    public TimeSpan CallTimeout { get; }
+    /// <summary>The timeout of each DCS call. A test shortens it before a call that must time out.</summary>
+    public TimeSpan CallTimeout { get; set; } = WaitTimeout;
 
     public Instant Deadline => Instant.Now(TimeProvider.System) + CallTimeout;
 
@@ -56,10 +65,11 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
         string hosts,
         CacheTiming? timing,
         Func<Uri, IGrpcChannel, IGrpcChannel>? wrap,
-        JsonObject? section
+        JsonObject? section,
+        TimeProvider? clock = null
     )
     {
-        timing ??= CacheTiming.Default;
+        timing ??= GenerousTiming;
         section ??= new JsonObject();
         section["hosts"] ??= hosts;
         var options = EtcdOptions.Read(section, "batman", "service", name);
@@ -68,21 +78,17 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
             : address =>
                 wrap(
                     address,
-                    new GrpcNetChannel(
-                        address,
-                        DcsHttpHandler.Create(TimeSpan.FromSeconds(1), options.Tls),
-                        TimeProvider.System
-                    )
+                    new GrpcNetChannel(address, DcsHttpHandler.Create(WaitTimeout, options.Tls), TimeProvider.System)
                 );
         var connection = new EtcdConnection(
             options,
             timing,
-            TimeProvider.System,
+            clock ?? TimeProvider.System,
             new Random(7),
             NullLogger.Instance,
             connect
         );
-        return new(new EtcdDcs(options, connection), connection, timing.RetryTimeout);
+        return new(new EtcdDcs(options, connection), connection);
     }
 
     /// <summary>Starts an agent and waits for its first successful read.</summary>
