@@ -8,14 +8,16 @@ public class ProcessScopeTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("cd / && setsid sleep 600 &")] // only its environment identifies the daemon
-    [InlineData("cd \"$HAAGENT_TEST_ROOT\" && env -i setsid sleep 600 &")] // only its working directory does
+    [InlineData("cd /; setsid sleep 600 &")] // only its environment identifies the daemon
+    [InlineData("cd \"$HAAGENT_TEST_ROOT\"; env -i setsid sleep 600 &")] // only its working directory does
     public async Task ReportsAndKillsADaemon(string script)
     {
+        // During exec, a process has neither an environment nor a command line.
+        const string WaitForDaemon = " until grep -q '(sleep) S' /proc/$!/stat; do sleep 0.01; done";
         var scope = new ProcessScope();
         await using (scope)
         {
-            await scope.RunQuietlyAsync(new Invocation("sh", ["-c", script]), Cancellation);
+            await scope.RunQuietlyAsync(new Invocation("sh", ["-c", script + WaitForDaemon]), Cancellation);
 
             var leftovers = await scope.FindLeakedProcessesAsync();
             Assert.Contains(leftovers, line => line.EndsWith(" sleep 600", StringComparison.Ordinal));

@@ -14,6 +14,7 @@ public sealed class ClusterDcsTests : IAsyncLifetime
         """{"ttl":20,"loop_wait":2,"retry_timeout":4,"maximum_lag_on_failover":1048576,"postgresql":{"use_pg_rewind":true,"use_slots":true,"parameters":{"max_connections":50,"wal_level":"logical"}},"slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}},"failsafe_mode":true,"synchronous_mode":"quorum"}""";
 
     private EtcdServers _etcd = null!; // set by InitializeAsync
+    private TimeProvider _dcsClock = new SlowClock();
 
     public async ValueTask InitializeAsync() => _etcd = await EtcdServers.StartAsync();
 
@@ -120,6 +121,7 @@ public sealed class ClusterDcsTests : IAsyncLifetime
     [Fact]
     public async Task TimesOut_WhenEtcdIsUnresponsive()
     {
+        _dcsClock = TimeProvider.System;
         _etcd.Members[0].Freeze();
         var result = await RunAsync("list", "batman");
         Assert.Equal((1, ""), (result.ExitCode, result.Out));
@@ -180,9 +182,20 @@ public sealed class ClusterDcsTests : IAsyncLifetime
         environment["HOME"] = "/nowhere";
         return new InProcessCtl
         {
-            Sources = new ConfiguredSources(environment, TimeProvider.System),
+            Sources = new ConfiguredSources(environment, _dcsClock),
             Environment = environment,
             Input = input,
         }.RunAsync(arguments);
+    }
+
+    /// <summary>Stretches the DCS timeout of 5 s, which includes the JIT compilation of the gRPC client.</summary>
+    private sealed class SlowClock : TimeProvider
+    {
+        private const int Factor = 10;
+
+        public override long GetTimestamp() => base.GetTimestamp() / Factor;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? dueTime * Factor : dueTime, period);
     }
 }

@@ -1,3 +1,5 @@
+using HaAgent.Testing.Processes;
+
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>A temporary directory for a test's files and scripts. Its name contains a space, to test quoting.</summary>
@@ -15,12 +17,8 @@ internal sealed class CtlTestDirectory : IDisposable
     /// <summary>Writes an executable shell script and returns its path.</summary>
     public string WriteScript(string name, string commands)
     {
-        var file = Write(name, $"#!/bin/sh\n{commands}\n");
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-
+        var file = System.IO.Path.Combine(Path, name);
+        TestExecutable.Write(file, $"#!/bin/sh\n{commands}\n");
         return file;
     }
 

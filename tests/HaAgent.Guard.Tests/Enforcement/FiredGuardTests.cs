@@ -22,10 +22,12 @@ public sealed class FiredGuardTests : GuardLoopTestBase
         await WaitUntil("only the fake agent is left", () => _postgres.RunningCount == 1);
         var second = _postgres.Start();
         Assert.True(second.WaitForExit(WaitTimeout));
+
+        // A server that is slow to exit is also logged as a survivor, so count only the final messages.
         await WaitUntil("the second server is logged", () =>
-            CountLogLines("was running after the guard had fired") == 1
+            CountLogLines("was running after the guard had fired", "gone after") == 1
         );
-        Assert.Equal(1, CountLogLines("the lease was not renewed in time"));
+        Assert.Equal(1, CountLogLines("the lease was not renewed in time", "gone after"));
         _record.Reset();
         var third = _postgres.Start();
         var lastCheck = _record.GuardLastCheckAt;

@@ -10,16 +10,17 @@ namespace HaAgent.Guard.Tests.Enforcement;
 public sealed class GuardLoopTests : GuardLoopTestBase
 {
     [Fact]
-    public void FiresAtDeadlineWithoutAllocating()
+    public async Task FiresAtDeadlineWithoutAllocating()
     {
         var server = _postgres.Start();
         var deadline = Now + (Second / 2);
         _record.TryArm(deadline, margin: Second, leaseId: 1);
         StartGuard();
-        server.WaitForExit();
+        Assert.True(server.WaitForExit(WaitTimeout));
         Assert.True(Now >= deadline, $"the guard fired {deadline - Now} ns before the deadline");
         Assert.Equal(DeadlineState.Fired, _record.State);
         Assert.False(_record.TryArm(Now + (60 * Second), Second, leaseId: 1));
+        await WaitUntil("the exit is logged", () => CountLogLines("gone after") > 0);
         _record.RegisterGuard(pid: 1);
         AssertGuardExits();
         Assert.Equal(0, _allocatedBytes);
@@ -53,6 +54,7 @@ public sealed class GuardLoopTests : GuardLoopTestBase
         var server = _postgres.Start();
         _record.TryArm(Now + (2 * Second), Second, leaseId: 1);
         _agent.Kill();
+        Assert.True(_agent.WaitForExit(WaitTimeout));
         StartGuard();
         Assert.True(server.WaitForExit(WaitTimeout));
         AssertGuardExits();

@@ -4,6 +4,7 @@ using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
 using HaAgent.Guard.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Guard.Tests.Processes;
 
@@ -24,10 +25,15 @@ public class ServerProcessesTests
     }
 
     [Fact]
-    public void IgnoresSingleUserServer()
+    public async Task IgnoresSingleUserServer()
     {
         using var fake = new FakePostgresProcesses();
-        fake.Run(fake.Binary, fake.DataDirectory, "-c", "read _", "postgres", "--single");
+        var server = fake.Run(fake.Binary, fake.DataDirectory, "-c", "read _", "postgres", "--single");
+
+        // Process.Start can return before the kernel has set up the new command line.
+        await WaitUntil("the server waits for input", () =>
+            LinuxProcesses.Read(server.Id) is { State: 'S', Arguments: [.., "--single"] }
+        );
         using var processes = new ServerProcesses(fake.DataDirectory);
         Assert.True(processes.IsEmpty());
     }
@@ -63,8 +69,8 @@ public class ServerProcessesTests
         await WaitUntilSignalIsIgnored(server, PidFd.SigQuit);
         await WaitUntilSignalIsIgnored(other, PidFd.SigQuit);
         Assert.True(processes.Terminate(shutdownTimeout: 20_000_000));
-        Assert.True(processes.IsEmpty());
         Assert.True(server.WaitForExit(TimeSpan.FromSeconds(10)) && other.WaitForExit(TimeSpan.FromSeconds(10)));
+        Assert.True(processes.IsEmpty());
     }
 
     [Fact]

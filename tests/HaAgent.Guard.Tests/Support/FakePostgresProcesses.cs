@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Guard.Tests.Support;
 
@@ -15,8 +16,7 @@ internal sealed class FakePostgresProcesses : IDisposable
     {
         DataDirectory = Directory.CreateDirectory(Path.Join(_directory.Path, name)).FullName;
         Directory.CreateDirectory(Path.Join(_directory.Path, "bin"));
-        File.Copy("/bin/sh", Binary);
-        File.SetUnixFileMode(Binary, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        TestExecutable.Copy("/bin/sh", Binary);
     }
 
     public string DataDirectory { get; }

@@ -64,8 +64,8 @@ public abstract class GuardLoopTestBase : IDisposable
 
     private protected string LogText => File.ReadAllText(LogPath);
 
-    private protected int CountLogLines(string text) =>
-        File.ReadLines(LogPath).Count(line => line.Contains(text, StringComparison.Ordinal));
+    private protected int CountLogLines(params string[] texts) =>
+        File.ReadLines(LogPath).Count(line => texts.All(text => line.Contains(text, StringComparison.Ordinal)));
 
     /// <summary>
     /// Returns whether the guard may send a signal. While <see cref="_isDiskHung"/> is set, it records the attempt and

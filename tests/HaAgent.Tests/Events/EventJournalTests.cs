@@ -129,6 +129,13 @@ public sealed class EventJournalTests : IDisposable
     public async Task CursorSelectsLaterEvents_AlsoFromRestartedAgent()
     {
         var old = await WriteAsync(CreateEvent("1"));
+        // Sequence numbers start at the current millisecond, so the restart must not happen within the same one.
+        await Eventually.HoldsAsync(
+            "the clock has passed the old cursor",
+            TimeSpan.FromSeconds(30),
+            () => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() * 1000 > old.Cursor,
+            TestContext.Current.CancellationToken
+        );
         using var journal = Open();
         await journal.FlushAsync();
         var cursor = Read(journal).Cursor;

@@ -10,6 +10,7 @@ using HaAgent.Registration;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Tests.Events;
 
@@ -33,9 +34,10 @@ public class WebhookSenderTests
         await using var receiver = WebhookReceiver.Start();
         using var log = new CapturedLog();
         var options = Read(
-            $"webhooks: [{{url: '{receiver.Url}', secret: key, timeout: 3s, kinds: [problem]}}]"
+            $"webhooks: [{{url: '{receiver.Url}', secret: key, timeout: 50s, kinds: [problem]}}]"
         ).Webhooks[0];
-        using var sender = new WebhookSender(options, "demo", TimeProvider.System, log);
+        var clock = new FakeTimeProvider();
+        using var sender = new WebhookSender(options, "demo", clock, log);
         receiver.IsHung = true;
         receiver.StatusCodes.Enqueue(503);
         receiver.StatusCodes.Enqueue(200);
@@ -52,7 +54,20 @@ public class WebhookSenderTests
             cancellationToken
         );
         receiver.IsHung = false;
-        await sender.DrainAsync().WaitAsync(TimeSpan.FromSeconds(60), cancellationToken);
+        clock.Advance(options.Timeout);
+        var draining = sender.DrainAsync();
+        await Eventually.HoldsAsync(
+            "all events are processed",
+            TimeSpan.FromSeconds(60),
+            () =>
+            {
+                // Small steps end the backoff, but do not let a slow request time out.
+                clock.Advance(TimeSpan.FromMilliseconds(40));
+                return draining.IsCompleted;
+            },
+            cancellationToken
+        );
+        await draining;
 
         Assert.Equal(["1", "1", "1", "2", "3"], receiver.Requests.Select(request => request.Headers["webhook-id"]));
         var (headers, body) = receiver.Requests.Last();
@@ -157,7 +172,7 @@ public class WebhookSenderTests
 
     private static async Task SendAsync(WebhookReceiver receiver, CapturedLog log, params ClusterEvent[] events)
     {
-        var options = Read($"webhooks: [{{url: '{receiver.Url}', kinds: [problem]}}]").Webhooks[0];
+        var options = Read($"webhooks: [{{url: '{receiver.Url}', timeout: 50s, kinds: [problem]}}]").Webhooks[0];
         using var sender = new WebhookSender(options, "demo", TimeProvider.System, log);
         Array.ForEach(events, sender.Send);
         await sender.DrainAsync().WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);

@@ -1,5 +1,6 @@
 using HaAgent.Guarding;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Guarding;
@@ -48,8 +49,7 @@ public class GuardLauncherTests
     private static string CreateExecutable(TempDirectory directory, string name)
     {
         var file = directory.GetFilePath(name);
-        File.WriteAllText(file, "#!/bin/sh\nkill -STOP $$\n");
-        File.SetUnixFileMode(file, (UnixFileMode)0b111_101_101);
+        TestExecutable.Write(file, "#!/bin/sh\nkill -STOP $$\n");
         return file;
     }
 

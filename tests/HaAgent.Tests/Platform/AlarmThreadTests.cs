@@ -21,9 +21,10 @@ public sealed class AlarmThreadTests : IDisposable
     public async Task FiresInOrderOnOwnThread_AndNeverEarly()
     {
         var startedAt = Instant.Now(_alarms);
-        using var late = Schedule("late", 1000); // Late enough even if this thread stalls between statements.
+        using var distant = Schedule("distant", 3_600_000); // The following alarms must overtake this one.
         using var now = Schedule("now", 0);
         using var early = Schedule("early", 20);
+        using var late = Schedule("late", 1000);
         await Eventually.HoldsAsync(
             "all have fired",
             WaitTimeout,
@@ -40,11 +41,20 @@ public sealed class AlarmThreadTests : IDisposable
     [Fact]
     public async Task DoesNotFire_WhenDisposedOrPostponed()
     {
-        var disposed = Schedule("dropped", 500);
-        using var postponed = Schedule("put off", 500);
-        using var last = Schedule("last", 600);
-        disposed.Dispose();
-        postponed.Change(TimeSpan.FromHours(1), Timeout.InfiniteTimeSpan);
+        // The alarm thread runs these steps itself, so that no alarm can fire between them.
+        using var setup = _alarms.CreateTimer(
+            _ =>
+            {
+                var disposed = Schedule("dropped", 500);
+                var postponed = Schedule("put off", 500);
+                Schedule("last", 600);
+                disposed.Dispose();
+                postponed.Change(TimeSpan.FromHours(1), Timeout.InfiniteTimeSpan);
+            },
+            state: null,
+            TimeSpan.Zero,
+            Timeout.InfiniteTimeSpan
+        );
         await Eventually.HoldsAsync(
             "the last has fired",
             WaitTimeout,

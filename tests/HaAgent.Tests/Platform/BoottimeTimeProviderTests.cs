@@ -18,6 +18,6 @@ public class BoottimeTimeProviderTests
             File.ReadAllText("/proc/uptime").Split(' ')[0],
             System.Globalization.CultureInfo.InvariantCulture
         );
-        Assert.InRange(now.Ticks / 1e7, uptime - 5, uptime + 5);
+        Assert.InRange(uptime, (now.Ticks / 1e7) - 5, (Instant.Now(clock).Ticks / 1e7) + 5);
     }
 }

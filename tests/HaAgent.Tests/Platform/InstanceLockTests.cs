@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Platform;
@@ -38,9 +39,12 @@ public class InstanceLockTests
     {
         using var runDirectory = TempDirectory.Create("run");
         var first = InstanceLock.Acquire(runDirectory.Path, "/data/a");
-        using var child = System.Diagnostics.Process.Start("sleep", "60");
+        var start = new ProcessStartInfo("/bin/sh", ["-c", "echo; exec sleep 60"]) { RedirectStandardOutput = true };
+        using var child = Process.Start(start)!;
         try
         {
+            // Process.Start can return before exec has released all of the child's close-on-exec files.
+            Assert.NotNull(child.StandardOutput.ReadLine());
             first.Dispose();
             using var second = InstanceLock.Acquire(runDirectory.Path, "/data/a");
         }

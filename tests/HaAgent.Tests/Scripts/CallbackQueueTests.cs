@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Scripts;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -31,9 +32,15 @@ public sealed class CallbackQueueTests : IDisposable
     [Fact]
     public async Task RunsNextCallback_WhenPreviousOneTimesOut()
     {
-        Enqueue(CallbackKind.OnStart, PostgresRole.Replica, _scripts.BlockingCommand("start"), TimeSpan.FromSeconds(1));
-        Enqueue(CallbackKind.OnRoleChange, PostgresRole.Primary, _scripts.WriteLineCommand("change"));
-        await _queue.DrainAsync(LongTimeout);
+        var timeout = TimeSpan.FromSeconds(1);
+        var clock = new HeldTimeoutClock(timeout);
+        var queue = new CallbackQueue(clock, NullLogger.Instance);
+        var change = _scripts.WriteLineCommand("change");
+        queue.Enqueue(new(CallbackKind.OnStart, PostgresRole.Replica), _scripts.BlockingCommand("start"), timeout);
+        queue.Enqueue(new(CallbackKind.OnRoleChange, PostgresRole.Primary), change, LongTimeout);
+        await _scripts.WaitForLineAsync("start begins");
+        await clock.ExpireAsync();
+        await queue.DrainAsync(LongTimeout);
         Assert.Equal(["start begins", "change"], _scripts.Lines);
     }
 

@@ -1,4 +1,6 @@
 using HaAgent.Scripts;
+using HaAgent.Testing;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Scripts;
@@ -8,7 +10,7 @@ public sealed class ScriptRunnerTests : IDisposable
     private static readonly TimeSpan LongTimeout = TimeSpan.FromDays(1000); // Exceeds the maximum interval of a timer.
 
     private readonly TestScripts _scripts = new();
-    private readonly ScriptRunner _runner = new(TimeProvider.System, NullLogger.Instance);
+    private readonly ScriptRunner _runner = new(new LongTimeoutClock(), NullLogger.Instance);
 
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
@@ -47,7 +49,17 @@ public sealed class ScriptRunnerTests : IDisposable
     public async Task KillsProcessTree_OnTimeout()
     {
         var command = TestScripts.ShellCommand($"sleep 1000 & {_scripts.WriteLineCommand("$$ $!")[2]}; wait");
-        var result = await _runner.RunAsync("script", command, TimeSpan.FromSeconds(1), TestToken);
+        var timeout = TimeSpan.FromSeconds(1);
+        var clock = new HeldTimeoutClock(timeout);
+        var running = new ScriptRunner(clock, NullLogger.Instance).RunAsync("script", command, timeout, TestToken);
+        await Eventually.HoldsAsync(
+            "the script has started its child",
+            LongTimeoutClock.MinTimeout,
+            () => _scripts.Lines.Count > 0,
+            TestToken
+        );
+        await clock.ExpireAsync();
+        var result = await running;
         Assert.Equal((false, "it took longer than 1 s and was killed"), (result.Succeeded, result.Detail));
         await AssertAllGoneAsync();
     }

@@ -7,6 +7,7 @@ using HaAgent.Setup;
 using HaAgent.Setup.Validation;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Setup;
 
@@ -51,8 +52,7 @@ public sealed class StartupDryRunTests : IDisposable
     {
         foreach (var tool in (string[])["postgres", "initdb", "pg_ctl", "pg_controldata", "pg_basebackup"])
         {
-            File.WriteAllText(_directory.GetFilePath(tool), "#!/bin/sh\necho 'postgres (PostgreSQL) 99beta1'\n");
-            File.SetUnixFileMode(_directory.GetFilePath(tool), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+            TestExecutable.Write(_directory.GetFilePath(tool), "#!/bin/sh\necho 'postgres (PostgreSQL) 99beta1'\n");
         }
 
         var result = await RunAsync($$"""{ "postgresql": { "bin_dir": "{{_directory.Path}}" } }""");

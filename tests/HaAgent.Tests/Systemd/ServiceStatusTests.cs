@@ -1,6 +1,7 @@
 using HaAgent.Systemd;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -17,7 +18,7 @@ public sealed class ServiceStatusTests : IAsyncDisposable
     public ServiceStatusTests()
     {
         _systemd = new NotifySocket(_directory.GetFilePath("notify"));
-        _status = new ServiceStatus(new SdNotify(_systemd.Path, "120000000"), TimeProvider.System, NullLogger.Instance);
+        _status = new ServiceStatus(new SdNotify(_systemd.Path, "120000000"), FakeClocks.AtBoot(), NullLogger.Instance);
     }
 
     public async ValueTask DisposeAsync()

@@ -17,7 +17,7 @@ public class FailedLoginTests
     public async Task LimitsGuesses_ButNotHealthChecksFailsafeOrOtherAddresses(string method, string path)
     {
         using var log = new CapturedLog();
-        var clock = new StoppedClock();
+        var clock = new StoppedClock(); // No failure expires by this clock.
         var status = NodeStatusBuilder.Primary(clock).WithSettings(settings => settings with { Failsafe = true });
         var options = SecuredApi.ParseOptions(SecuredApi.Password);
         await using var api = await TestApiServer.StartAsync(status, options, log, clock: clock);
@@ -66,13 +66,5 @@ public class FailedLoginTests
 
         int CountAdmitted() =>
             Enumerable.Range(1, 99).Count(host => limiter.TryAdmit(IPAddress.Parse($"fd00::{host}"), isCorrect: false));
-    }
-
-    /// <summary>No failure expires by this clock, but its timers work.</summary>
-    private sealed class StoppedClock : TimeProvider
-    {
-        private readonly long _timestamp = System.GetTimestamp();
-
-        public override long GetTimestamp() => _timestamp;
     }
 }

@@ -127,7 +127,10 @@ public class RestartEndpointsTests
     [InlineData("POST", "/reinitialize", null, typeof(OperatorRequest.Reinitialize))]
     public async Task ReturnsResultFromLoop(string method, string path, string? body, Type request)
     {
-        await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
+        await using var api = await TestApiServer.StartAsync(
+            NodeStatusBuilder.Primary(TestApiServer.Clock),
+            clock: new LongTimeoutClock()
+        );
         var responseTask = body is null ? api.SendAsync(method, path) : api.SendBodyAsync(method, path, body);
         var pendingRequest = await api.WaitForPendingRequestAsync();
         Assert.IsType(request, pendingRequest.Request);
@@ -143,7 +146,10 @@ public class RestartEndpointsTests
     [InlineData("{\"force\":\"no\",\"from_leader\":\"on\",\"other\":3}", false, true)]
     public async Task ParsesReinitializeOptionsLeniently(string body, bool force, bool fromLeader)
     {
-        await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
+        await using var api = await TestApiServer.StartAsync(
+            NodeStatusBuilder.Primary(TestApiServer.Clock),
+            clock: new LongTimeoutClock()
+        );
         var responseTask = api.SendBodyAsync("POST", "/reinitialize", body, "X-HaAgent-Reason: new%20disk%0a\r\n");
         var pendingRequest = await api.WaitForPendingRequestAsync();
         var origin = new RequestOrigin(Operator: null, "127.0.0.1", @"new disk\u000a");

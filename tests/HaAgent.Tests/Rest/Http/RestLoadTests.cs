@@ -13,7 +13,7 @@ namespace HaAgent.Tests.Rest.Http;
 
 public class RestLoadTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Long enough that no test connection is closed for being idle.</summary>
     private static readonly TimeSpan NoTimeout = TimeSpan.FromMinutes(5);

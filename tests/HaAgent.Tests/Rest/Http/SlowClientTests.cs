@@ -92,7 +92,7 @@ public class SlowClientTests
         return text.ToString();
     }
 
-    /// <summary>Sends requests for two seconds, from two threads with sixteen connections each.</summary>
+    /// <summary>Sends requests for at least two seconds, from two threads with sixteen connections each.</summary>
     private static async Task<(long Answers, double Seconds)> MeasureThroughputAsync(int port, byte[] head)
     {
         long responses = 0;
@@ -128,7 +128,8 @@ public class SlowClientTests
             .ToList();
         var buffer = new byte[8192];
         long responses = 0;
-        while (TestApiServer.Clock.GetElapsedTime(startedAt) < TimeSpan.FromSeconds(2))
+        // With a minimum count, a stall of a few seconds cannot take up the whole measurement.
+        while (responses < 2000 || TestApiServer.Clock.GetElapsedTime(startedAt) < TimeSpan.FromSeconds(2))
         {
             sockets.ForEach(s => s.Send(head));
             foreach (var socket in sockets)

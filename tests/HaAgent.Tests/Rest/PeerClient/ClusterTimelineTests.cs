@@ -15,7 +15,7 @@ public sealed class ClusterTimelineTests
     public async Task RoundTripsThroughStatusDocument(uint timeline)
     {
         var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with { ClusterTimeline = new(timeline) };
-        await using var api = await TestApiServer.StartAsync(node);
+        await using var api = await TestApiServer.StartAsync(node, clock: new LongTimeoutClock());
         Assert.Equal(new Timeline(timeline), Read((await api.SendAsync("GET", "/patroni")).Body));
     }
 

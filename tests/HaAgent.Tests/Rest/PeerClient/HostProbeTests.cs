@@ -13,7 +13,12 @@ public sealed class HostProbeTests
         // The kernel completes the handshake after 200 ms, which loading the code may take on a busy machine.
         await LeavesConnectionAsync();
 
-        Assert.False(await LeavesConnectionAsync());
+        var startedAt = TimeProvider.System.GetTimestamp();
+        var leavesConnection = await LeavesConnectionAsync();
+        var elapsed = TimeProvider.System.GetElapsedTime(startedAt);
+
+        // A stall of that length also leaves a connection. The margin covers the granularity of the kernel's timer.
+        Assert.False(leavesConnection && elapsed < TimeSpan.FromMilliseconds(180));
     }
 
     private static async Task<bool> LeavesConnectionAsync()

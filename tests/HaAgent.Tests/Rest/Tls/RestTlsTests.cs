@@ -332,12 +332,12 @@ public sealed class RestTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task DropsIdleClientsWithoutDelayingOthers()
+    public async Task Responds_WhileOtherClientsAreIdle()
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
             CreateOptions(ClientVerification.None),
-            clientTimeout: TimeSpan.FromSeconds(6)
+            clientTimeout: TimeSpan.FromMinutes(2)
         );
         var idle = new List<System.Net.Sockets.Socket>();
         for (var i = 0; i < 500; i++)
@@ -352,19 +352,28 @@ public sealed class RestTlsTests : IDisposable
             () => api.Api.ConnectionCount == 499,
             TestToken
         );
-        var startedAt = TestApiServer.Clock.GetTimestamp();
         Assert.Equal(200, (await TlsTestClient.SendOnceAsync(api, ReadRequest))!.Code);
-        Assert.True(
-            TestApiServer.Clock.GetElapsedTime(startedAt) < TimeSpan.FromSeconds(5),
-            "a health check had to wait for idle clients"
+        Assert.True(api.Api.ConnectionCount >= 499, "a health check had to wait until idle clients were dropped");
+        idle.ForEach(socket => socket.Dispose());
+    }
+
+    [Fact]
+    public async Task DropsIdleClient()
+    {
+        await using var api = await TestApiServer.StartAsync(
+            NodeStatusBuilder.Primary(TestApiServer.Clock),
+            CreateOptions(ClientVerification.None),
+            clientTimeout: TimeSpan.FromSeconds(2)
         );
+        using var idle = await api.ConnectAsync();
+
+        // The server sends nothing, so the socket becomes readable only when the connection is closed.
         await Eventually.HoldsAsync(
-            "all to be dropped",
+            "the client to be dropped",
             TimeSpan.FromSeconds(40),
-            () => api.Api.ConnectionCount == 0,
+            () => idle.Poll(0, System.Net.Sockets.SelectMode.SelectRead) && api.Api.ConnectionCount == 0,
             TestToken
         );
-        idle.ForEach(socket => socket.Dispose());
     }
 
     [Theory]

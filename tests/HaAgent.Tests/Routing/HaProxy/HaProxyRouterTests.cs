@@ -17,12 +17,12 @@ namespace HaAgent.Tests.Routing.HaProxy;
 /// <summary>Tests the push and the agent check with a real HAProxy, whose own checks always fail.</summary>
 public sealed class HaProxyRouterTests : IAsyncDisposable
 {
-    private static readonly TimeProvider Clock = TimeProvider.System;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly HaProxyInstance _haproxy = new();
     private readonly StatusCache _status = new();
     private readonly CapturedLog _log = new();
+    private readonly StoppedClock _clock = new(); // A pending push must not expire during a stall.
     private readonly HaProxyRouter _router;
 
     public HaProxyRouterTests() =>
@@ -30,13 +30,13 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
             new NodeIdentity(NodeStatusBuilder.Self, "demo", "postgres://[::1]:1/postgres", "", ProxyUrl: null),
             _status,
             _ => { },
-            Clock,
+            _clock,
             _log
         );
 
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
-    private static NodeStatus Primary => NodeStatusBuilder.Primary(Clock);
+    private NodeStatus Primary => NodeStatusBuilder.Primary(_clock);
 
     public async ValueTask DisposeAsync()
     {
@@ -70,6 +70,7 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
         _status.Publish(Primary);
 
         await Eventually.HoldsAsync("the push is repeated", Timeout, () => CountPushes() >= 2, TestToken);
+        _clock.Advance(2 * PushSchedule.RepeatPeriod);
         await Eventually.HoldsAsync(
             "the pushes have ended",
             Timeout,
@@ -97,7 +98,8 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
         await _haproxy.WaitUntilUpAsync("w", "n1");
 
         var promoted = other with { Role = PostgresRole.Primary };
-        _status.Publish(NodeStatusBuilder.Replica(Clock).WithCluster(cluster => cluster with { Members = [promoted] }));
+        var replica = NodeStatusBuilder.Replica(_clock);
+        _status.Publish(replica.WithCluster(cluster => cluster with { Members = [promoted] }));
 
         await _haproxy.WaitUntilUpAsync("w", "n2");
         await WaitForLogAsync(
@@ -154,17 +156,18 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
                 server wrong {agent} "/nonsense\n"
             """
         );
-        _status.Publish(NodeStatusBuilder.Replica(Clock));
+        _status.Publish(NodeStatusBuilder.Replica(_clock));
         Apply($"{{agent_check_port: {_haproxy.ReadPort}}}");
         await _haproxy.WaitUntilUpAsync("w", "replica", "wrong");
 
         Apply($"{{agent_check_port: {_haproxy.ReadPort}}}");
         await Eventually.HoldsAsync("the port is bound again", Timeout, () => Count("Answering") == 2, TestToken);
+        // Only the first invalid request is logged, and an idle connection counts as one.
+        await WaitForLogAsync(LogLevel.Warning, "An agent check sent '/nonsense'");
         var idle = Enumerable.Range(0, 200).Select(_ => new TcpClient("127.0.0.1", _haproxy.ReadPort)).ToList();
         _status.Publish(Primary);
 
         await _haproxy.WaitUntilUpAsync("w", "primary", "wrong");
-        await WaitForLogAsync(LogLevel.Warning, "An agent check sent '/nonsense'");
         idle.ForEach(client => client.Dispose());
     }
 
