@@ -89,7 +89,10 @@ public class DcsOutageTests : ClusterTestBase
     [Fact]
     public async Task DoesNotInterruptWrites_WhenDcsMembersHangOneAtATime()
     {
-        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3 });
+        // Each hang must be shorter than ttl on Consul. Otherwise the session's timer expires on a hung Consul leader,
+        // and that server destroys the session when it is elected again.
+        var ttl = TestDcs.Selected == TestDcsKind.Consul ? 60 : 20;
+        var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = ttl });
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         var key = await Cluster.ReadLeaderKeyAsync();
