@@ -70,14 +70,15 @@ public class ForeignDataDirectoryTests : ClusterTestBase
         ];
 
     /// <summary>
-    /// Returns the names and revisions of the cluster's keys, except for <c>/status</c> and the member keys, which the
-    /// other members keep updating.
+    /// Returns the names and revisions of the cluster's keys, except for <c>/status</c>, the renewal record and the
+    /// member keys, which the other members keep updating.
     /// </summary>
     private async Task<List<(string Key, long Revision)>> ReadStableKeysAsync() =>
         [
             .. (await Cluster.Dcs.ReadAllAsync($"/service/{Cluster.Scope}/"))
                 .Where(pair =>
                     !pair.Key.EndsWith("/status", StringComparison.Ordinal)
+                    && !pair.Key.EndsWith("/haagent/renewal", StringComparison.Ordinal)
                     && !pair.Key.Contains("/members/", StringComparison.Ordinal)
                 )
                 .Select(pair => (pair.Key, pair.Value.ModRevision))
