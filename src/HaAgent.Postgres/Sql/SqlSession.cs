@@ -1,6 +1,7 @@
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Processes;
 using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
@@ -8,11 +9,16 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>A connection with one deadline for connecting and for all of its statements.</summary>
 internal sealed class SqlSession : IAsyncDisposable
 {
+    /// <summary>How long a canceled call may take to deliver its cancel request, before it is abandoned.</summary>
+    private static readonly TimeSpan CancellationTimeout = TimeSpan.FromMilliseconds(500);
+
+    private TimeProvider _clock;
     private TimeoutScope _deadline;
     private CancellationToken _callerToken;
     private SessionSource _source;
     private NpgsqlDataSource _dataSource;
     private NpgsqlConnection _connection;
+    private Task? _abandonedCall;
 
     private SqlSession(SessionSource source, TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -61,9 +67,10 @@ internal sealed class SqlSession : IAsyncDisposable
     }
 
     /// <summary>Replaces the deadline and the cancellation token. No statement may be running.</summary>
-    [MemberNotNull(nameof(_deadline))]
+    [MemberNotNull(nameof(_clock), nameof(_deadline))]
     public void SetDeadline(TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        _clock = clock;
         _deadline?.Dispose();
         _deadline = new TimeoutScope(timeout, clock, cancellationToken);
         _callerToken = cancellationToken;
@@ -120,22 +127,37 @@ internal sealed class SqlSession : IAsyncDisposable
     /// Reopens the connection if necessary. Npgsql closes the connection after any system error (SQLSTATE class 58),
     /// such as a missing file, although most such errors affect only one statement.
     /// </summary>
-    public Task ReopenIfBrokenAsync() =>
-        RunWithDeadlineAsync(async token =>
+    public async Task ReopenIfBrokenAsync()
+    {
+        if (_connection.State == ConnectionState.Open)
         {
-            if (_connection.State != ConnectionState.Open)
-            {
-                await _connection.CloseAsync();
-                await LogInAsync(_connection, token);
-            }
+            return;
+        }
 
-            return true;
+        await RunWithDeadlineAsync(async token =>
+        {
+            await _connection.CloseAsync();
+            return await LogInAsync(_connection, token);
         });
+    }
 
     public async ValueTask DisposeAsync()
     {
-        await CloseAsync();
         _deadline.Dispose();
+        if (_abandonedCall is not null)
+        {
+            _ = CloseAfterAsync(_abandonedCall);
+            return;
+        }
+
+        await CloseAsync();
+    }
+
+    /// <summary>Npgsql does not allow closing a connection while a call is running on it.</summary>
+    private async Task CloseAfterAsync(Task call)
+    {
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await CloseAsync();
     }
 
     private async Task CloseAsync()
@@ -210,7 +232,7 @@ internal sealed class SqlSession : IAsyncDisposable
     {
         try
         {
-            return await work(_deadline.Token);
+            return await RunOrAbandonAsync(work, _deadline.Token);
         }
         catch (OperationCanceledException) when (!_callerToken.IsCancellationRequested)
         {
@@ -222,5 +244,39 @@ internal sealed class SqlSession : IAsyncDisposable
             // A broken connection can throw these instead of an NpgsqlException.
             throw new NpgsqlException(e.Message, e);
         }
+    }
+
+    /// <summary>Runs a call, and ends soon after its cancellation even if the server does not respond.</summary>
+    /// <remarks>
+    /// Npgsql alone does not guarantee that. It postpones a cancellation until the server has answered <c>BEGIN</c>,
+    /// so a query on a lost leader could delay the failover indefinitely. It also blocks the canceling thread while it
+    /// sends the cancel request, so it gets a separate token that is canceled in the background.
+    /// </remarks>
+    private async Task<T> RunOrAbandonAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken deadline)
+    {
+        deadline.ThrowIfCancellationRequested();
+        if (_abandonedCall is not null)
+        {
+            throw new NpgsqlException("PostgreSQL did not respond to an earlier statement of this session");
+        }
+
+        // The source is not disposed, because an abandoned call still uses it. It has no timer to release.
+        var cancellation = new CancellationTokenSource();
+        var call = work(cancellation.Token);
+        await ((Task)call).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (call.IsCompleted)
+        {
+            return await call;
+        }
+
+        var canceledCall = Task.WhenAll(call, cancellation.CancelAsync());
+        await TaskWait.WaitForAnyAsync(_clock, CancellationTimeout, CancellationToken.None, canceledCall);
+        if (canceledCall.IsCompleted)
+        {
+            return await call;
+        }
+
+        _abandonedCall = canceledCall;
+        throw new OperationCanceledException(deadline);
     }
 }
