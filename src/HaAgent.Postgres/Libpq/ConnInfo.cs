@@ -37,6 +37,7 @@ internal static partial class ConnInfo
         "keepalives_idle",
         "keepalives_interval",
         "keepalives_count",
+        "tcp_user_timeout",
     ];
 
     /// <summary>
@@ -97,6 +98,9 @@ internal static partial class ConnInfo
     {
         // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
         (options["keepalives_idle"], options["keepalives_interval"], options["keepalives_count"]) = ("10", "5", "3");
+
+        // Keepalives do not apply while a request is unacknowledged. The kernel would retransmit it for 15 minutes.
+        options["tcp_user_timeout"] = "25000";
         var environment = new Dictionary<string, string> { ["PGPASSFILE"] = passFile };
         if (options.Remove("options", out var startupOptions))
         {

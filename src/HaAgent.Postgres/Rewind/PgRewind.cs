@@ -29,7 +29,6 @@ internal sealed class PgRewind(
 {
     /// <summary>
     /// The timeout is long, because <c>pg_rewind</c> reads all WAL since the fork point and copies the changed blocks.
-    /// Canceling the job kills the tool.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
