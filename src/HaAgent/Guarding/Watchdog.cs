@@ -165,9 +165,9 @@ internal sealed class Watchdog : IDisposable
     {
         _isDisposing = true;
         _wakeUp.Set();
-        if (_thread.IsAlive)
+        if (_thread.IsAlive && !_thread.Join(ShutdownTimeout))
         {
-            _thread.Join(ShutdownTimeout);
+            return; // The thread may still use both handles. They are closed when the process exits.
         }
 
         _device?.Dispose();
