@@ -1,6 +1,7 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
@@ -31,13 +32,13 @@ public class InPlaceRestartTests : ClusterTestBase
         await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(binDirectory, "/nowhere"));
         await SignalAndWaitForLogAsync(leader, LogId.AgentRestartRefused, "(exit code 1): postgresql.bin_dir");
 
-        var endpoint = Cluster.Dcs.Endpoints[0];
+        var endpoint = GetConfiguredEndpoint(Cluster);
         Assert.Contains(endpoint, file, StringComparison.Ordinal);
         await using var other = await TestCluster.PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
-        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, other.Dcs.Endpoints[0]));
+        await File.WriteAllTextAsync(leader.ConfigurationFile, file.Replace(endpoint, GetConfiguredEndpoint(other)));
         var setting =
             Cluster.Dcs.Kind == TestDcsKind.Consul
-                ? "consul.host"
+                ? "consul.url"
                 : $"{leader.Configuration.DcsSection.Single().Key}.hosts";
         await SignalAndWaitForLogAsync(leader, LogId.AgentRestartRefused, $"{setting} has changed");
 
@@ -59,6 +60,12 @@ public class InPlaceRestartTests : ClusterTestBase
         Assert.Equal("", writer.LastFailure);
         Assert.Equal(before, (leader.FindPostmasterPid(), await Cluster.ReadTenureStartAsync()));
     }
+
+    /// <summary>Returns the DCS address of the only member. With Consul, that is its local Consul agent.</summary>
+    private static string GetConfiguredEndpoint(TestCluster cluster) =>
+        cluster.Dcs is ConsulServers consul
+            ? new Uri(consul.Clients.Values.Single().ClientUrl).Authority
+            : cluster.Dcs.Endpoints[0];
 
     private static int CountStarts(TestNode node) => node.CountLogged(LogId.AgentStarting);
 
