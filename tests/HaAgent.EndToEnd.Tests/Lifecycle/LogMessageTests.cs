@@ -141,7 +141,11 @@ public class LogMessageTests : ClusterTestBase
         {
             var report = Assert.Single(node.ReadLog(), entry => entry.Is(LogId.DcsOutageStart)).Message;
             Assert.Contains(dcs, report, StringComparison.Ordinal);
-            Assert.Contains("quorum", report, StringComparison.Ordinal);
+
+            // A Consul agent may try a dead server first. The next report then names the lost quorum.
+            Assert.Contains(node.ReadLog(), entry =>
+                entry.Is(LogId.DcsOutageStart, "quorum") || entry.Is(LogId.DcsOutageReminder, "quorum")
+            );
             node.AssertNotLogged(LogId.WatchEnded);
             node.AssertNotLogged(LogId.WatchCrash);
             node.AssertNotLogged(LogId.WatchAbandoned);
