@@ -75,7 +75,16 @@ public abstract class MixedClusterTestBase(PatroniRelease release) : ClusterTest
     protected void Start(TestNode node, Product product)
     {
         node.AgentProgram = product == Product.Patroni ? _patroni.Agent : null;
-        node.Start();
+
+        // A restarted Consul server answers default reads while it still replays its log. Patroni would then see an
+        // earlier leader key and demote its primary.
+        var environment = new Dictionary<string, string?>();
+        if (product == Product.Patroni && Dcs == TestDcsKind.Consul)
+        {
+            environment["PATRONI_CONSUL_CONSISTENCY"] = "consistent";
+        }
+
+        node.Start(environment);
     }
 
     /// <summary>Starts a client whose writes fail only on an error, and not because a commit is slow.</summary>
