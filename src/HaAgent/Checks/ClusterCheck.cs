@@ -2,6 +2,7 @@ using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Rest.PeerClient;
 
 namespace HaAgent.Checks;
@@ -50,13 +51,17 @@ internal static class ClusterCheck
                     )
             ),
             .. sql?.WalSenders.Select(sender =>
-                (object)
-                    (sender.Pid, sender.Replayed < sender.Flushed, sql.Position.AheadOf(sender.Replayed).Value > maxLag)
+                (object)(sender.Pid, GetBacklogStart(sender), sql.Position.AheadOf(sender.Replayed).Value > maxLag)
             )
                 ?? [],
         ];
         return string.Join(' ', parts);
     }
+
+    /// <summary>Returns the replay LSN of a replica that has WAL left to replay; otherwise an unknown LSN.</summary>
+    /// <remarks>A flag would miss the moment at which a busy replica stops, because it has a backlog anyway.</remarks>
+    private static Lsn GetBacklogStart(WalSender sender) =>
+        sender.Replayed < sender.Flushed ? sender.Replayed : Lsn.Unknown;
 
     private static async Task<IEnumerable<Finding>> RunAsync(
         CheckContext context,
