@@ -165,7 +165,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
 
         var answer = Assessment.Create(findings.OfType<Finding>(), []).Answers[(int)Question.Restore];
         Assert.Equal(warns ? AnswerKind.AtRisk : AnswerKind.Yes, answer.Answer);
-        Assert.Contains($"up to {minutes} min ago", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains($"the commits of the last {minutes} min", answer.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
