@@ -45,6 +45,12 @@ public class PgBackRestTests
         );
         await b.StartAsync(asPrimary: false, a.Upstream);
         await WaitForStreamingAsync(b);
+        await Eventually.HoldsAsync(
+            "b has replayed the creation of the table",
+            TestServer.WaitTimeout,
+            async () => await b.QueryAsync("SELECT count(*) FROM pg_tables WHERE tablename = 't'") == "1",
+            TestServer.Cancellation
+        );
         Assert.Equal("before", await b.QueryAsync("SELECT x FROM t"));
 
         // Reinitialize the replica, reusing its files.
