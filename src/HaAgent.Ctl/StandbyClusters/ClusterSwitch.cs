@@ -145,8 +145,8 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
             return refusal.Describe();
         }
 
-        // The check has proved that the target's WAL ends with a shutdown checkpoint, but that could be an earlier
-        // one. A source that shut down cleanly starts replay at its last one, so it never reports a lower LSN.
+        // The target's WAL ends with a shutdown checkpoint, but possibly that of an earlier shutdown. After a clean
+        // shutdown, the source starts recovery at its latest checkpoint, so its LSN covers all of its commits.
         var final = source.Survey.Reports.Max(report => report.Answer?.Position ?? Lsn.Unknown);
         if (target.Survey.LeaderPosition < final)
         {

@@ -260,7 +260,7 @@ internal sealed class SqlSession : IAsyncDisposable
             throw new NpgsqlException("PostgreSQL did not respond to an earlier statement of this session");
         }
 
-        // The source is not disposed, because an abandoned call still uses it. It has no timer to release.
+        // The token source is not disposed, because an abandoned call still uses it. It has no timer to release.
         var cancellation = new CancellationTokenSource();
         var call = work(cancellation.Token);
         await ((Task)call).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

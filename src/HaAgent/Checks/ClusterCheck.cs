@@ -59,7 +59,9 @@ internal static class ClusterCheck
     }
 
     /// <summary>Returns the replay LSN of a replica that has WAL left to replay; otherwise an unknown LSN.</summary>
-    /// <remarks>A flag would miss the moment at which a busy replica stops, because it has a backlog anyway.</remarks>
+    /// <remarks>
+    /// A busy replica has replay lag both before and after replay is paused, so the presence of lag shows no change.
+    /// </remarks>
     private static Lsn GetBacklogStart(WalSender sender) =>
         sender.Replayed < sender.Flushed ? sender.Replayed : Lsn.Unknown;
 
