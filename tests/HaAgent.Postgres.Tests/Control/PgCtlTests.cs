@@ -144,11 +144,7 @@ public class PgCtlTests
             configuration["postgresql"]!["bin_name"] = new JsonObject { ["pg_ctl"] = Path.Combine(root, "wrapper") };
         });
         var pgCtl = ShellText.Quote(Path.Combine(PostgresInstallation.BinDirectory, "pg_ctl"));
-        await File.WriteAllTextAsync(
-            GetWrapper(server),
-            $"#!/bin/sh\npg_ctl={pgCtl}\necho \"$*\" >> \"$0.log\"\n{script}\n"
-        );
-        File.SetUnixFileMode(GetWrapper(server), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        TestExecutable.Write(GetWrapper(server), $"#!/bin/sh\npg_ctl={pgCtl}\necho \"$*\" >> \"$0.log\"\n{script}\n");
         await server.StopAsync();
         await server.StartAsync(asPrimary: false);
         return server;

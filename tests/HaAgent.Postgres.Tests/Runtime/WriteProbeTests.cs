@@ -251,7 +251,8 @@ public class WriteProbeTests
         );
         await prepare.ExecuteNonQueryAsync(TestServer.Cancellation);
         await using var commits = new NpgsqlCommand(
-            "DO $$BEGIN WHILE NOT EXISTS (SELECT FROM t WHERE is_last) LOOP INSERT INTO t DEFAULT VALUES; COMMIT; END LOOP; END$$",
+            "DO $$BEGIN WHILE NOT EXISTS (SELECT FROM t WHERE is_last) "
+                + "LOOP INSERT INTO t DEFAULT VALUES; COMMIT; END LOOP; END$$",
             holder
         );
         var committing = commits.ExecuteNonQueryAsync(TestServer.Cancellation);
