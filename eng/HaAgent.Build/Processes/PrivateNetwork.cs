@@ -15,6 +15,14 @@ internal static class PrivateNetwork
         mkdir -p /run/netns
         mount -t tmpfs tmpfs /run/netns
 
+        # A killed PostgreSQL server leaves its files in /dev/shm. The new file system would hide a test directory
+        # there, so mount that directory again through a descriptor.
+        {
+          mount -t tmpfs tmpfs /dev/shm
+          mkdir -p "$HAAGENT_TEST_ROOT"
+          mount --no-canonicalize --bind /proc/self/fd/3 "$HAAGENT_TEST_ROOT"
+        } 3<"$HAAGENT_TEST_ROOT"
+
         # No name server is reachable. An unknown name must fail as unknown, not with a temporary error.
         sed 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf >"$HAAGENT_TEST_ROOT/nsswitch.conf"
         mount --bind "$HAAGENT_TEST_ROOT/nsswitch.conf" /etc/nsswitch.conf
