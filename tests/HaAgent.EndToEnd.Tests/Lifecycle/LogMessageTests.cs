@@ -143,8 +143,10 @@ public class LogMessageTests : ClusterTestBase
             Assert.Contains(dcs, report, StringComparison.Ordinal);
 
             // A Consul agent may try a dead server first. The next report then names the lost quorum.
+            var mayReportLater = Cluster.Dcs.Kind == TestDcsKind.Consul;
             Assert.Contains(node.ReadLog(), entry =>
-                entry.Is(LogId.DcsOutageStart, "quorum") || entry.Is(LogId.DcsOutageReminder, "quorum")
+                entry.Is(LogId.DcsOutageStart, "quorum")
+                || (mayReportLater && entry.Is(LogId.DcsOutageReminder, "quorum"))
             );
             node.AssertNotLogged(LogId.WatchEnded);
             node.AssertNotLogged(LogId.WatchCrash);
