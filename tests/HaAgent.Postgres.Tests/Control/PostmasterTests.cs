@@ -168,7 +168,7 @@ public class PostmasterTests
         await a.ProbeAsync();
 
         // The internal timeouts of this agent do not expire, so a call that waits for the server would not return.
-        await using var agent = await LocalPostgresServer.OpenAsync(a.Options, [], new ExtendedTimeoutClock(), a.Log);
+        await using var agent = await LocalPostgresServer.OpenAsync(a.Options, [], new LongTimeoutClock(), a.Log);
         var processes = ProcScan.FindServerProcesses([a.Options.DataDirectory]);
         Freeze(processes);
 
@@ -212,7 +212,7 @@ public class PostmasterTests
     public async Task CoalescesConcurrentProbes()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        await a.RestartAgentAsync(clock: new ExtendedTimeoutClock());
+        await a.RestartAgentAsync(clock: new LongTimeoutClock());
         var before = await a.ProbeAsync();
         var requestedAt = Instant.Now(TestServer.Clock);
 

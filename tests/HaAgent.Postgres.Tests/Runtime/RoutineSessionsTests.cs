@@ -1,5 +1,6 @@
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Runtime;
 
@@ -11,7 +12,7 @@ public class RoutineSessionsTests
     public async Task OverlappingWorkOpensSecondSession_OnlyIfFirstIsStuck(bool isStuck)
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        var clock = isStuck ? TestServer.Clock : new ExtendedTimeoutClock();
+        var clock = isStuck ? TestServer.Clock : new LongTimeoutClock();
         using var context = new ServerContext(a.Options, [], clock, a.Log, a.Log);
         var started = new TaskCompletionSource();
         var released = new TaskCompletionSource();

@@ -1,3 +1,5 @@
+using HaAgent.Testing;
+
 namespace HaAgent.Tests.Support;
 
 /// <summary>

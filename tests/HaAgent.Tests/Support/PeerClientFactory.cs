@@ -1,5 +1,6 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Rest.PeerClient;
+using HaAgent.Testing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

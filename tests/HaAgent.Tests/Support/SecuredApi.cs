@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Runtime.Status;
+using HaAgent.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Support;

@@ -4,6 +4,7 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
+using HaAgent.Testing;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

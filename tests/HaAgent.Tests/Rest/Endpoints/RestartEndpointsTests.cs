@@ -3,6 +3,7 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Model.Values;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Parsing;
+using HaAgent.Testing;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Endpoints;

@@ -2,6 +2,7 @@ using System.Text;
 using HaAgent.Core.State.Election;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Values;
+using HaAgent.Testing;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.PeerClient;

@@ -1,13 +1,14 @@
-namespace HaAgent.Tests.Support;
+namespace HaAgent.Testing;
 
 /// <summary>The system clock, except that timeouts are extended to at least <see cref="MinTimeout"/>.</summary>
 /// <remarks>
 /// On a busy machine a test can stall for seconds. A short timeout in the product must not fail a test that is about
 /// something else.
 /// </remarks>
-internal sealed class LongTimeoutClock : TimeProvider
+public sealed class LongTimeoutClock : TimeProvider
 {
-    public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>Longer than the 30 s that a test waits for a result, so that a timeout cannot end that wait.</summary>
+    public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Timers below this threshold count as delays rather than timeouts, and are not extended.</summary>
     private static readonly TimeSpan TimeoutThreshold = TimeSpan.FromMilliseconds(500);
