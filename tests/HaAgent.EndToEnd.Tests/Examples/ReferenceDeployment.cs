@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 using Npgsql;
@@ -102,7 +103,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
             var isSequential = script.Split('\n')[0].EndsWith("one at a time:", StringComparison.Ordinal);
             foreach (var batch in hosts.Chunk(isSequential ? 1 : hosts.Count))
             {
-                await Task.WhenAll(batch.Select(host => this[host].RunAsync($"{variables}\n{script}")));
+                await Task.WhenAll(batch.Select(host => RunStepAsync(host, $"{variables}\n{script}")));
             }
         }
     }
@@ -139,6 +140,13 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
         File.ReadLines(Path.Join(Examples, example, "hosts"))
             .Select(line => line.Split(' '))
             .Select(fields => (fields[0], fields[1]));
+
+    /// <summary>Runs a block of a page, and saves its output. The page's sample output is copied from there.</summary>
+    private async Task RunStepAsync(string host, string script)
+    {
+        var output = await this[host].RunAsync(script);
+        TestArtifacts.AppendLine($"{_name}-transcript.txt", $"{script}# Output on {host}:\n{output}");
+    }
 
     private async Task PrepareAsync(DeploymentHost host)
     {
