@@ -15,11 +15,10 @@ internal sealed class AgentStress : IAsyncDisposable
     public const int SlowClients = 500;
 
     private readonly TestNode _node;
-    private readonly IReadOnlyList<LinuxProcess> _suspended;
     private CpuLoad? _cpuLoad;
     private SlowHttpClients? _clients;
 
-    private AgentStress(TestNode node) => (_node, _suspended) = (node, node.GetPostgresProcesses());
+    private AgentStress(TestNode node) => _node = node;
 
     public static async Task<AgentStress> StartAsync(TestNode node, string logDirectory)
     {
@@ -28,7 +27,7 @@ internal sealed class AgentStress : IAsyncDisposable
         {
             await node.Blocker.BlockPoolThreadsAsync(BlockedThreads);
             await node.Blocker.BlockLogAsync();
-            stress.SignalPostgres(Signal.Stop);
+            node.SuspendPostgres();
             stress._clients = await SlowHttpClients.ConnectAsync(
                 node.Configuration.RestPort,
                 idle: 0,
@@ -47,8 +46,9 @@ internal sealed class AgentStress : IAsyncDisposable
     /// <summary>Asserts that the load is still in effect.</summary>
     public void AssertActive()
     {
-        Assert.NotEmpty(_suspended);
-        Assert.All(_suspended, process => Assert.Equal('T', LinuxProcesses.Read(process.Pid)?.State));
+        var postgres = _node.GetPostgresProcesses();
+        Assert.NotEmpty(postgres);
+        Assert.All(postgres, process => Assert.Equal('T', process.State));
         Assert.True(_node.Blocker.IsLogBlocked, "The log is not blocked.");
         Assert.Equal(BlockedThreads, _node.Blocker.BlockedThreads);
         Assert.InRange(Directory.GetDirectories($"/proc/{_node.Agent.Pid}/task").Length, BlockedThreads, int.MaxValue);
@@ -68,15 +68,15 @@ internal sealed class AgentStress : IAsyncDisposable
             await _clients.DisposeAsync();
         }
 
-        SignalPostgres(Signal.Continue);
+        ResumePostgres();
         _node.Blocker.Release();
     }
 
-    private void SignalPostgres(Signal signal)
+    private void ResumePostgres()
     {
-        foreach (var process in _suspended)
+        foreach (var process in _node.GetPostgresProcesses())
         {
-            LinuxProcesses.Send(process.Pid, signal);
+            LinuxProcesses.Send(process.Pid, Signal.Continue);
         }
     }
 }
