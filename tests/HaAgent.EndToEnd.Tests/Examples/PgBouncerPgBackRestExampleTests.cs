@@ -77,7 +77,11 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
         var target = await leader.QueryAsync("SELECT now()");
         await leader.QueryAsync("DROP TABLE orders");
 
-        await Deployment.RunSectionAsync("Restore the cluster to a point in time", $"TARGET='{target}'");
+        var incomplete = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            Deployment.RunSectionAsync("Restore the cluster to a point in time", $"TARGET='{target}'")
+        );
+        Assert.Contains("These steps are not done:\n  back up ", incomplete.Message, StringComparison.Ordinal);
+        await Deployment.RunSectionAsync("Complete the restore");
 
         await WaitUntilHealthyAsync();
         await Deployment.RunSectionAsync("Connect");
