@@ -57,8 +57,13 @@ internal static class Suites
         };
 
     /// <summary>The reference deployments, the container image and the amd64 <c>.deb</c> files.</summary>
+    /// <remarks>
+    /// A test runs up to eight hosts. With several tests for each CPU, TLS handshakes exceed their timeouts.
+    /// </remarks>
     public static TestSuite Deployments { get; } =
-        WithPackages(NativeEndToEnd).WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class", name }));
+        WithPackages(NativeEndToEnd)
+            .WithArguments(DeploymentClasses.SelectMany(name => new[] { "-class", name }))
+            .WithArguments("-maxThreads", $"{Math.Min(Environment.ProcessorCount, 6)}");
 
     /// <summary>All tests of the files in <c>artifacts/packages</c>, including those that need every format.</summary>
     public static TestSuite Packages { get; } =
