@@ -7,7 +7,9 @@ namespace HaAgent.Testing;
 /// </remarks>
 public sealed class LongTimeoutClock : TimeProvider
 {
-    /// <summary>Longer than the 30 s that a test waits for a result, so that a timeout cannot end that wait.</summary>
+    /// <summary>
+    /// The PostgreSQL tests wait 30 s for a call. This is longer, so a call that hangs until its timeout fails them.
+    /// </summary>
     public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Timers below this threshold count as delays rather than timeouts, and are not extended.</summary>

@@ -15,8 +15,8 @@ internal static class PrivateNetwork
         mkdir -p /run/netns
         mount -t tmpfs tmpfs /run/netns
 
-        # A killed PostgreSQL server leaves its files in /dev/shm. The new file system would hide a test directory
-        # there, so mount that directory again through a descriptor.
+        # A killed PostgreSQL server leaves its files in /dev/shm, so use a private tmpfs that ends with the test.
+        # The test directory can be below /dev/shm too. Open it first, and bind-mount it so that it stays visible.
         {
           mount -t tmpfs tmpfs /dev/shm
           mkdir -p "$HAAGENT_TEST_ROOT"

@@ -141,7 +141,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
             .Select(line => line.Split(' '))
             .Select(fields => (fields[0], fields[1]));
 
-    /// <summary>Runs a block of a page, and saves its output. The page's sample output is copied from there.</summary>
+    /// <summary>Runs a shell block of the manual, and appends it and its output to a transcript file.</summary>
     private async Task RunStepAsync(string host, string script)
     {
         var output = await this[host].RunAsync(script);
