@@ -25,6 +25,8 @@ internal static class Program
             Run a scenario and print its log.
         """;
 
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// The history (seeded run) being replayed. A timer prints its progress, which helps to diagnose a hang.
     /// </summary>
@@ -68,14 +70,19 @@ internal static class Program
         {
             Backend = isKnownDcs ? backend : null,
             RequiresEarlyTakeover = args.Contains("--takeover"),
+            OnFailure = PrintViolations,
         };
-        batch.Run(
-            GetNumberOption(args, "--from") ?? 1,
-            count,
-            (int)(GetNumberOption(args, "--threads") ?? (ulong)Environment.ProcessorCount),
-            args.Contains("--first"),
-            GetOption(args, "--invariants")?.Split(',')
-        );
+        using (new Timer(_ => PrintProgress(batch, count), state: null, ProgressInterval, ProgressInterval))
+        {
+            batch.Run(
+                GetNumberOption(args, "--from") ?? 1,
+                count,
+                (int)(GetNumberOption(args, "--threads") ?? (ulong)Environment.ProcessorCount),
+                args.Contains("--first"),
+                GetOption(args, "--invariants")?.Split(',')
+            );
+        }
+
         if (GetOption(args, "--trace") is { } traceFile)
         {
             batch.WriteTraces(traceFile);
@@ -102,6 +109,19 @@ internal static class Program
         return batch.Failed.Count == 0 && isCovered ? 0 : 1;
     }
 
+    private static void PrintProgress(HistoryBatch batch, long count) =>
+        Console.Error.WriteLine(
+            $"  {batch.CompletedCount} of {count} histories, {batch.Failed.Count} with a violation"
+        );
+
+    private static void PrintViolations(HistoryResult result)
+    {
+        foreach (var violation in result.Violations)
+        {
+            Console.WriteLine($"seed {result.Seed}: VIOLATION {violation}");
+        }
+    }
+
     private static int RunScenario(string file, ulong seed)
     {
         try
@@ -126,8 +146,8 @@ internal static class Program
                         : ""
                 ),
             state: null,
-            dueTime: TimeSpan.FromSeconds(5),
-            period: TimeSpan.FromSeconds(5)
+            dueTime: ProgressInterval,
+            period: ProgressInterval
         );
         var (outcome, history) = HistoryResult.Run(seed, current =>
         {

@@ -76,6 +76,9 @@ internal sealed class HistoryBatch
     /// <summary>Called before each history, on its thread. The returned action is called after that history.</summary>
     public Func<SimHistoryRun, Action?>? Observer { get; init; }
 
+    /// <summary>Called as soon as a history has failed, on its thread.</summary>
+    public Action<HistoryResult>? OnFailure { get; init; }
+
     /// <summary>Runs the histories for ascending seeds.</summary>
     /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
     /// <param name="invariants">The ids of the invariants whose violation counts as a failure, or null for all.</param>
@@ -146,6 +149,7 @@ internal sealed class HistoryBatch
             if (result.Violations.Any(violation => invariants?.Contains(violation.Invariant) ?? true))
             {
                 _failed.Enqueue(result);
+                OnFailure?.Invoke(result);
             }
         }
     }
