@@ -12,7 +12,7 @@ cd -- "$root"
 PATH="${HAAGENT_TEST_ETCD:+$HAAGENT_TEST_ETCD:}$PATH:/usr/sbin:/sbin"
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
-# No build server may outlive this script.
+# No MSBuild process may outlive this script. The build program decides whether the compiler server does.
 export MSBUILDDISABLENODEREUSE=1 DOTNET_CLI_USE_MSBUILD_SERVER=0 UseSharedCompilation=false
 # The SDK then runs without libicu, whose package name differs in every release of a distribution.
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
@@ -60,11 +60,16 @@ need_zookeeper() {
   need libzookeeper-java /usr/share/java/zookeeper.jar
 }
 
-need_cluster() {
+need_quick_tier() {
   need_postgresql
   need etcd-server etcd
-  need etcd-client etcdctl
   need haproxy haproxy
+  need openssl openssl
+}
+
+need_cluster() {
+  need_quick_tier
+  need etcd-client etcdctl
   need pgbouncer pgbouncer
   need_consul
 }
@@ -86,9 +91,7 @@ need_test_tools() {
   need krb5-admin-server kadmin.local
   need krb5-kdc krb5kdc
   need mount mount
-  need openssl openssl
   need pgbackrest pgbackrest
-  need shellcheck shellcheck
   need systemd systemd-analyze
   need wrk wrk
 }
@@ -185,6 +188,8 @@ need_documentation_tools() {
 
 find_missing_packages() {
   need ca-certificates /etc/ssl/certs/ca-certificates.crt # for NuGet
+  # The option --part implies --all, and the patterns below expect that option first.
+  [[ $* != 'test '*--all* && $* != 'test '*--part* ]] || set -- test --all "${@:2}"
   # The terminator ";;&" continues with the next patterns, because most verbs need several groups of packages.
   case "$* " in
     *' --help '* | *' -h '*) ;;
@@ -202,28 +207,45 @@ find_missing_packages() {
     'bench clients '*) need iputils-arping arping ;;&
     'test --all '* | 'e2e '*) need_browser && need prometheus promtool ;;&
     'test --all '* | 'e2e '* | 'postgres '* | 'bench operations '*) need patchelf patchelf ;;&
+    'test --all '* | 'lint '*) need shellcheck shellcheck ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;
     'soak watchdog '*) need_virtual_machine ;;
-    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '* | 'mutants '*) need_cluster && need_test_tools ;;
+    'test '*--extended* | 'integration '* | 'etcd '* | 'coverage '* | 'mutants '*) need_cluster && need_test_tools ;;
+    'unit '*--only*) unset HAAGENT_TEST_REQUIRE_SERVERS ;; # Most unit tests need no server.
+    'test '* | 'unit '*) need_quick_tier ;;
   esac
 }
 
-# Runs in a subshell, so that the trap removes the temporary files as soon as the installation has ended.
+# show_progress ACTIVITY: prints a line every ten seconds until its standard input is closed.
+show_progress() {
+  local start=$SECONDS
+  # After a timeout, the exit code of "read" is above 128.
+  while read -r -t 10 || (($? > 128)); do
+    echo "  still $1 after $((SECONDS - start)) s" >&2
+  done
+}
+
+# run_quietly ACTIVITY COMMAND...: shows the progress of a command, and the end of its output if it fails.
+run_quietly() {
+  local output
+  { output=$("${@:2}" </dev/null 2>&1) || { tail -n 20 <<<"$output" >&2 && false; }; } | show_progress "$1"
+}
+
+apt_install() {
+  # One unreachable source, such as an archived Debian release, must not prevent an installation from the others.
+  apt-get update || true
+  DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "$@"
+}
+
+# Runs in a subshell, so that the trap removes the temporary file as soon as the installation has ended.
 install_packages() (
-  log=$(mktemp)
-  temporary=("$log")
-  trap 'rm -f -- "${temporary[@]}"' EXIT
   # The tests start their own servers, so the packages must not start any.
   if [[ ! -e /usr/sbin/policy-rc.d ]]; then
-    temporary+=(/usr/sbin/policy-rc.d)
+    trap 'rm -f /usr/sbin/policy-rc.d' EXIT
     printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
     chmod 755 /usr/sbin/policy-rc.d
   fi
-  export DEBIAN_FRONTEND=noninteractive
-  if ! { apt-get update && apt-get install --yes --no-install-recommends "$@"; } </dev/null >"$log" 2>&1; then
-    tail -n 20 "$log" >&2
-    die "could not install these packages: $*"
-  fi
+  run_quietly installing apt_install "$@" || die "could not install these packages: $*"
 )
 
 provide_packages() {
@@ -252,13 +274,19 @@ find_sdk() {
   [[ ! -d $directory/shared ]] || export DOTNET_ROOT=$directory
 }
 
+hash_build_program_sources() {
+  find eng/HaAgent.Build ./Directory.*.props \( -name bin -o -name obj \) -prune -o -type f -exec cksum {} + | cksum
+}
+
 compile_build_program() {
-  local output
-  [[ -d artifacts/build ]] || echo 'Compiling the build program ...' >&2
-  # The analyzers check this project when the solution is built.
-  output=$(dotnet build eng/HaAgent.Build --configuration Release --verbosity quiet -terminalLogger:off \
-    --artifacts-path artifacts/build -p:RunAnalyzers=false </dev/null 2>&1) ||
-    die "could not compile eng/HaAgent.Build:"$'\n'"$output"
+  # MSBuild needs several seconds to find that nothing has changed.
+  local stamp=artifacts/build/sources.cksum hash
+  hash=$(hash_build_program_sources)
+  [[ ! -f $stamp || $(<"$stamp") != "$hash" ]] || return 0
+  echo 'Compiling the build program ...' >&2
+  run_quietly compiling dotnet build eng/HaAgent.Build --configuration Release --verbosity quiet -terminalLogger:off \
+    --artifacts-path artifacts/build || die 'could not compile eng/HaAgent.Build'
+  echo "$hash" >"$stamp"
 }
 
 if [[ $* == clean ]]; then

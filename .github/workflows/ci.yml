@@ -16,7 +16,7 @@ concurrency:
 # The container is privileged, because the tests create network namespaces, mounts and containers. The volumes give
 # them directories that are not on overlayfs.
 jobs:
-  quick:
+  checks:
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm-scm # Debian 12 with git and curl
@@ -26,8 +26,9 @@ jobs:
       fail-fast: false
       matrix:
         arguments:
-          - check
           - test
+          - lint
+          - test --extended
           - audit
           - demo --failover
           - demo --failover --native

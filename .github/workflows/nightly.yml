@@ -22,7 +22,7 @@ jobs:
       matrix:
         arguments:
           - audit
-          - test --all --part unit --part docs
+          - test --all --part lint --part unit --part docs
           - test --all --part integration --part newest-etcd
           - test --all --part end-to-end
           - test --all --part newest-postgresql

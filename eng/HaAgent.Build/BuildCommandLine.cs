@@ -19,8 +19,9 @@ internal static class BuildCommandLine
             new HelpOption(),
             CreateDemoVerb(programs),
             CreateTestVerb(cancellation),
-            CreateVerb("check", "Before a commit: check the format, build, run unit tests and a short simulation.")
-                .WithAction(_ => new TierVerbs("check", resumes: false, cancellation).CheckAsync()),
+            CreateVerb("lint", "Check the format, and run the analyzers and the architecture tests.")
+                .WithAction(_ => new TierVerbs("lint", resumes: false, cancellation).LintAsync()),
+            CreateFilteredVerb("unit", "Run the unit tests.", suites.UnitAsync),
             CreateFilteredVerb(
                 "integration",
                 "Test the etcd, Consul and PostgreSQL clients on real servers.",
@@ -52,6 +53,7 @@ internal static class BuildCommandLine
                 .WithAction(_ =>
                     NativePrograms.PublishAsync(TargetArchitecture.Amd64, idlePriority: false, cancellation)
                 ),
+            StageVerb.Create(cancellation),
             PackageVerb.Create(cancellation),
             ReleaseVerb.Create(cancellation),
             AuditVerb.Create(cancellation),
@@ -146,18 +148,24 @@ internal static class BuildCommandLine
 
     private static Command CreateTestVerb(CancellationToken cancellation)
     {
-        var all = new Option<bool>("--all") { Description = "Add the slow tests and the mutants." };
+        var extended = new Option<bool>("--extended") { Description = "Run the extended tier instead." };
+        var all = new Option<bool>("--all") { Description = "Run \"lint\", all three tiers and the mutants." };
         var resume = CreateResumeOption();
         var part = new Option<string[]>("--part")
         {
             Description = "Run only this part of --all. May be repeated.",
         }.AcceptOnlyFromAmong(TierVerbs.Parts);
-        return CreateVerb("test", "Run the quick tier of tests, or both tiers with --all.", all, part, resume)
+        return CreateVerb("test", "Run the quick tier of tests.", extended, all, part, resume)
             .WithAction(result =>
             {
                 var parts = result.GetValue(part) ?? [];
-                return result.GetValue(all) || parts.Length > 0
-                    ? new TierVerbs("all", result.GetValue(resume), cancellation).AllAsync(parts)
+                if (result.GetValue(all) || parts.Length > 0)
+                {
+                    return new TierVerbs("all", result.GetValue(resume), cancellation).AllAsync(parts);
+                }
+
+                return result.GetValue(extended)
+                    ? new TierVerbs("extended", result.GetValue(resume), cancellation).ExtendedAsync()
                     : new TierVerbs("quick", result.GetValue(resume), cancellation).QuickAsync();
             });
     }

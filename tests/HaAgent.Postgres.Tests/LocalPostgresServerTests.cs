@@ -4,6 +4,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
+[Quick]
 public class LocalPostgresServerTests
 {
     [Fact]

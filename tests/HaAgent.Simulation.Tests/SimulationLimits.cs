@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>How many simulations the tests run. The defaults are those of the quick test tier.</summary>
+/// <summary>How many simulations the tests run. The defaults are those of the extended test tier.</summary>
 internal static class SimulationLimits
 {
-    public const int QuickHistoryCount = 50;
+    public const int DefaultHistoryCount = 50;
 
     /// <summary>The number of histories, that is, simulated cluster runs with random faults.</summary>
-    public static int HistoryCount { get; } = ReadVariable("HAAGENT_SIM_HISTORIES", QuickHistoryCount);
+    public static int HistoryCount { get; } = ReadVariable("HAAGENT_SIM_HISTORIES", DefaultHistoryCount);
 
     /// <summary>
     /// The maximum number of seeds for each scenario. It also limits how many histories are run twice to check that

@@ -1,11 +1,14 @@
+using System.Text.Json.Nodes;
 using HaAgent.Build.Common;
 using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Compilation;
 
-/// <summary>
-/// Runs the .NET SDK. All commands of one instance share a compiler server, which is stopped on disposal.
-/// </summary>
+/// <summary>Runs the .NET SDK.</summary>
+/// <remarks>
+/// The SDK's compiler server keeps running until it has been idle for ten minutes, which makes the next build much
+/// faster. In CI and at idle priority, each instance has a private server instead, which is stopped on disposal.
+/// </remarks>
 /// <param name="idlePriority">Whether the commands get only the CPU time that other processes leave unused.</param>
 internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
 {
@@ -14,15 +17,32 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
 
     private readonly ProcessScope _scope = new();
 
-    // Each instance has its own compiler server. That server runs at the same priority as the commands, and can be
-    // stopped without disturbing other builds.
-    private readonly string _compilerId = $"haagent-csc-{Guid.NewGuid():N}";
+    private readonly string? _privateCompilerId =
+        idlePriority || ContinuousIntegration.IsActive ? $"haagent-csc-{Guid.NewGuid():N}" : null;
 
-    /// <summary>Builds a project, or the solution, in the Release configuration.</summary>
-    public static async Task BuildAsync(string project, CancellationToken cancellation)
+    /// <summary>Builds projects, and those that they reference, in the Release configuration.</summary>
+    /// <param name="projects">The directories of the projects, relative to the repository.</param>
+    public static async Task BuildAsync(IEnumerable<string> projects, CancellationToken cancellation)
     {
         await using var dotnet = new DotNet();
-        await dotnet.CompileAsync(["build", project], cancellation);
+
+        // With a solution filter, a single run of MSBuild restores and builds all projects.
+        var files = projects.Distinct().Select(project => $"{project}/{Path.GetFileName(project)}.csproj");
+        var solution = new JsonObject
+        {
+            ["path"] = Path.Join(Paths.Root, Paths.Solution),
+            ["projects"] = new JsonArray([.. files.Select(file => JsonValue.Create(file))]),
+        };
+        var filter = Path.Join(dotnet._scope.Directory, "HaAgent.slnf");
+        await File.WriteAllTextAsync(filter, new JsonObject { ["solution"] = solution }.ToString(), cancellation);
+        await dotnet.CompileAsync(["build", filter], cancellation);
+    }
+
+    /// <summary>Like <see cref="BuildAsync"/>, but prints the progress to standard error.</summary>
+    public static async Task BuildWithProgressAsync(IReadOnlyList<string> projects, CancellationToken cancellation)
+    {
+        await Console.Error.WriteLineAsync($"Compiling {string.Join(", ", projects.Select(Path.GetFileName))} ...");
+        await ProgressTimer.ShowCompilationAsync(BuildAsync(projects, cancellation));
     }
 
     /// <summary>Compiles a project to a native executable in <paramref name="output"/>.</summary>
@@ -53,7 +73,6 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
                 "-p:IlcTreatWarningsAsErrors=false",
                 "-p:DebugType=none",
                 "-p:StaticWebAssetsEnabled=false",
-                "-p:RunAnalyzers=false",
             ],
             cancellation
         );
@@ -71,7 +90,7 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
             "-terminalLogger:off",
             "-nodeReuse:false",
             "-p:UseSharedCompilation=true",
-            $"-p:SharedCompilationId={_compilerId}",
+            $"-p:SharedCompilationId={_privateCompilerId}",
         ];
         var output = await RunAsync([.. arguments, .. options], cancellation);
         var warnings = output.Split('\n').Where(IsUnexpectedWarning).Distinct().ToList();
@@ -85,14 +104,22 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     /// <exception cref="BuildException">The command failed.</exception>
     public Task<string> RunAsync(IReadOnlyList<string> arguments, CancellationToken cancellation) =>
         _scope.RunQuietlyAsync(
-            new Invocation("dotnet", arguments) { IdlePriority = idlePriority, Timeout = TimeSpan.FromMinutes(30) },
+            new Invocation("dotnet", arguments)
+            {
+                IdlePriority = idlePriority,
+                Timeout = TimeSpan.FromMinutes(30),
+                MayStartDaemon = _privateCompilerId is null,
+            },
             cancellation
         );
 
     public async ValueTask DisposeAsync()
     {
         await _scope.DisposeAsync();
-        File.Delete($"/tmp/{_compilerId}"); // the socket of the compiler server, which was killed
+        if (_privateCompilerId is not null)
+        {
+            File.Delete($"/tmp/{_privateCompilerId}"); // the socket of the compiler server, which was killed
+        }
     }
 
     // The native compiler adds a category, as in "ILC : AOT analysis warning IL3050".

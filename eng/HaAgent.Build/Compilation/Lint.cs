@@ -3,7 +3,7 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Compilation;
 
-/// <summary>Formats the C# sources, checks their formatting, and runs ShellCheck on the shell scripts.</summary>
+/// <summary>Runs the formatter and the analyzers on the C# sources, and ShellCheck on the shell scripts.</summary>
 internal static class Lint
 {
     private static readonly string[] RestoreTools = ["tool", "restore"];
@@ -15,6 +15,21 @@ internal static class Lint
         "tests/HaAgent.EndToEnd.Tests/Examples/mount-disk.sh",
         .. Paths.GetSourceFiles("packaging/deb", "packaging/examples", "packaging/libexec").Where(IsShellScript),
     ];
+
+    // In a shared directory, the builds with and without analyzers would invalidate each other's output.
+    private static string OutputDirectory => Path.Join(Paths.Artifacts, "lint");
+
+    /// <summary>Returns the path of the executable that <see cref="AnalyzeAsync"/> produces for a project.</summary>
+    public static string GetExecutable(string name) => Path.Join(OutputDirectory, "bin", name, "release", name);
+
+    /// <summary>Compiles the solution with the analyzers.</summary>
+    /// <exception cref="BuildException">The compiler or an analyzer reported a problem.</exception>
+    public static async Task AnalyzeAsync(CancellationToken cancellation)
+    {
+        await using var dotnet = new DotNet();
+        string[] arguments = ["build", Paths.Solution, "--artifacts-path", OutputDirectory, "-p:RunAnalyzers=true"];
+        await dotnet.CompileAsync(arguments, cancellation);
+    }
 
     public static async Task FormatAsync(CancellationToken cancellation)
     {

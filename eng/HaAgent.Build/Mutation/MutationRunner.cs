@@ -19,7 +19,7 @@ internal sealed partial class MutationRunner(bool idlePriority, SavedResults sav
     private static readonly string Mutated = Path.Join(SourceCopy, "mutated");
 
     // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
-    private static readonly string[] BuildOptions = ["-maxCpuCount:1", "-p:RunAnalyzers=false", "-p:WarningLevel=0"];
+    private static readonly string[] BuildOptions = ["-maxCpuCount:1", "-p:WarningLevel=0"];
 
     /// <summary>Tests the mutants and adds the outcomes to the summary.</summary>
     /// <param name="names">The mutants to test. Empty selects all.</param>

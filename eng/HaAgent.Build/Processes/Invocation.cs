@@ -17,5 +17,8 @@ internal sealed record Invocation(string Program, IReadOnlyList<string> Argument
     /// <summary>Whether the program gets only the CPU time that other processes leave unused.</summary>
     public bool IdlePriority { get; init; }
 
+    /// <summary>Whether the processes that the program starts may outlive the scope.</summary>
+    public bool MayStartDaemon { get; init; }
+
     public TimeSpan Timeout { get; init; } = System.Threading.Timeout.InfiniteTimeSpan;
 }

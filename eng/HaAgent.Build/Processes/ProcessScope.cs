@@ -125,7 +125,9 @@ internal sealed class ProcessScope : IAsyncDisposable
     {
         string[] redirect = invocation.LogFile is { } log ? ["sh", "-c", RedirectToFile, log] : [];
         string[] priority = invocation.IdlePriority ? ["sh", "-c", SetIdlePriority, "sh"] : [];
-        var environment = invocation.Environment.Add(MarkerVariable, _id).Add("HAAGENT_TEST_ROOT", Directory);
+        var environment = invocation.MayStartDaemon
+            ? invocation.Environment
+            : invocation.Environment.Add(MarkerVariable, _id).Add("HAAGENT_TEST_ROOT", Directory);
 
         // The program gets its own session, so that Ctrl-C does not reach it directly and this class can stop it
         // cleanly. The signal handlers are reset because a background job of a shell ignores SIGINT and SIGQUIT, and

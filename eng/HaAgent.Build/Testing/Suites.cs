@@ -4,7 +4,7 @@ using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Testing;
 
-/// <summary>The test suites. Each runs all of its tests unless <see cref="QuickTier"/> filters it.</summary>
+/// <summary>The test suites. Each runs all of its tests unless <see cref="TestSuite.InTier"/> filters it.</summary>
 /// <remarks>The <c>xunit.runner.json</c> of each project sets how many of its tests run in parallel.</remarks>
 internal static class Suites
 {
@@ -21,26 +21,33 @@ internal static class Suites
     public static TestSuite Ctl { get; } = new("HaAgent.Ctl.Tests");
 
     public static IReadOnlyList<TestSuite> UnitTests { get; } =
-    [
-        Core,
-        Ctl,
-        new("HaAgent.Architecture.Tests"),
-        new("HaAgent.Configuration.Tests"),
-        new("HaAgent.Guard.Tests"),
-        new("HaAgent.Tests"),
-    ];
+    [Core, Ctl, new("HaAgent.Configuration.Tests"), new("HaAgent.Guard.Tests"), new("HaAgent.Tests")];
+
+    /// <summary>The architecture tests, as <see cref="Lint.AnalyzeAsync"/> has compiled them.</summary>
+    public static TestSuite Architecture { get; } =
+        new("HaAgent.Architecture.Tests") { Executable = Lint.GetExecutable("HaAgent.Architecture.Tests") };
 
     public static TestSuite Dcs { get; } =
-        new TestSuite("HaAgent.Dcs.Tests") { InMemory = true }.WithArguments("-class-", ApiServerClasses);
+        new TestSuite("HaAgent.Dcs.Tests") { InMemory = true, DefaultTier = TestTier.Extended }.WithArguments(
+            "-class-",
+            ApiServerClasses
+        );
 
-    public static TestSuite Postgres { get; } = new("HaAgent.Postgres.Tests") { InMemory = true };
+    public static TestSuite Postgres { get; } =
+        new("HaAgent.Postgres.Tests") { InMemory = true, DefaultTier = TestTier.Extended };
 
     public static IReadOnlyList<TestSuite> IntegrationTests { get; } = [Dcs, Postgres];
 
     /// <summary>
     /// The end-to-end tests with the managed executables, which saves several minutes of native compilation.
     /// </summary>
-    public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true, ParallelClusters = 3 };
+    public static TestSuite EndToEnd { get; } =
+        new("HaAgent.EndToEnd.Tests")
+        {
+            InMemory = true,
+            ParallelClusters = 3,
+            DefaultTier = TestTier.Slow,
+        };
 
     /// <summary>
     /// The end-to-end tests with the executables as deployed: compiled to native code, with their data on a disk.
@@ -121,6 +128,7 @@ internal static class Suites
     public static TestSuite Simulation { get; } =
         new("HaAgent.Simulation.Tests")
         {
+            DefaultTier = TestTier.Extended,
             Environment =
             [
                 new("DOTNET_GCgen0size", "4000000"), // hexadecimal for 64 MB
@@ -130,7 +138,9 @@ internal static class Suites
             Timeout = TimeSpan.FromHours(1),
         };
 
-    public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
+    /// <summary>The simulations of the quick tier, which are too short to gain from profiling.</summary>
+    public static TestSuite SimulationSample { get; } =
+        Simulation.InTier(TestTier.Quick).WithVariable("DOTNET_TieredPGO", "0");
 
     public static TestSuite FullSimulation { get; } =
         Simulation
@@ -156,12 +166,4 @@ internal static class Suites
 
     /// <summary>Returns a suite that runs each fuzz property with 4,000 inputs instead of 150.</summary>
     public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");
-
-    /// <summary>Selects the quick tier: end-to-end tests marked [Quick], and other tests not marked [Slow].</summary>
-    public static IEnumerable<TestSuite> QuickTier(params IEnumerable<TestSuite> suites) =>
-        suites.Select(suite =>
-            suite.Project == EndToEnd.Project
-                ? suite.WithArguments("-trait", "Tier=Quick")
-                : suite.WithArguments("-trait-", "Tier=Slow")
-        );
 }

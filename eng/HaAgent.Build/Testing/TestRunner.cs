@@ -124,7 +124,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
     {
         await using var scope = new ProcessScope();
         string[] arguments = ["-noLogo", "-noColor", "-list", "full/json", .. suite.Arguments];
-        var list = new Invocation(Paths.GetExecutable($"tests/{suite.Project}"), arguments);
+        var list = new Invocation(suite.Executable, arguments);
         return ClusterTestGroup.Parse(await scope.RunQuietlyAsync(list, cancellation));
     }
 
@@ -159,7 +159,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
     }
 
     private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>
-        new(Paths.GetExecutable($"tests/{suite.Project}"), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
+        new(suite.Executable, ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
         {
             Environment = RuntimeSettings.SetItems(suite.Environment).Add("HAAGENT_TEST_LOGS", results),
             LogFile = Path.Join(results, "output.log"),

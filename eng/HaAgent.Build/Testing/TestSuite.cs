@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Build.Common;
 using HaAgent.Build.Servers;
 
 namespace HaAgent.Build.Testing;
@@ -9,6 +10,14 @@ internal sealed record TestSuite(string Project)
 {
     /// <summary>Identifies the run in the output and in <c>artifacts/test-results</c>.</summary>
     public string Name { get; init; } = Project;
+
+    /// <summary>The project's directory, relative to the repository.</summary>
+    public string Directory => $"tests/{Project}";
+
+    public string Executable { get; init; } = Paths.GetExecutable($"tests/{Project}");
+
+    /// <summary>The tier of the tests that have no <c>Tier</c> trait.</summary>
+    public TestTier DefaultTier { get; init; } = TestTier.Quick;
 
     /// <summary>Arguments for the xUnit.net runner, usually filters.</summary>
     public ImmutableArray<string> Arguments { get; init; } = [];
@@ -48,6 +57,26 @@ internal sealed record TestSuite(string Project)
         return string.Join(' ', [.. Arguments, .. settings.Select(pair => $"{pair}").Order(), inheritedDcs]);
     }
 
+    /// <summary>Selects the tests of one tier. If a class and its method differ, the slower tier applies.</summary>
+    public TestSuite InTier(TestTier tier)
+    {
+        var others = Enum.GetValues<TestTier>().Where(other => other != tier);
+        return tier == DefaultTier
+            ? WithoutTiers(others)
+            : WithoutTiers(others.Where(other => other > tier)).WithArguments("-trait", $"Tier={tier}");
+    }
+
+    /// <summary>
+    /// Returns whether the full name of a test may contain this text, which can have the wildcard <c>*</c>. Only the
+    /// sources are searched, so that a project without such a test need not be compiled.
+    /// </summary>
+    public bool MayHaveTest(string name)
+    {
+        var sources = Paths.GetSourceFiles(Directory).Select(File.ReadAllText).ToList();
+        return name.Split('.', '+', '*')
+            .All(part => sources.Exists(source => source.Contains(part, StringComparison.OrdinalIgnoreCase)));
+    }
+
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>
         this with
         {
@@ -75,4 +104,7 @@ internal sealed record TestSuite(string Project)
 
     public TestSuite WithPostgres(ServerInstallation postgres) =>
         WithServer(postgres).WithVariable("HAAGENT_TEST_PG_BIN", postgres.BinDirectory);
+
+    private TestSuite WithoutTiers(IEnumerable<TestTier> tiers) =>
+        WithArguments(tiers.SelectMany(tier => new[] { "-trait-", $"Tier={tier}" }));
 }

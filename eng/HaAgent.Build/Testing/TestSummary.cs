@@ -36,7 +36,7 @@ internal sealed class TestSummary(TextWriter output)
         {
             return await download;
         }
-        catch (BuildException e) when (Environment.GetEnvironmentVariable("CI") is null)
+        catch (BuildException e) when (!ContinuousIntegration.IsActive)
         {
             Add(TestOutcome.Skip(name, e.Message));
             return null;
@@ -46,8 +46,9 @@ internal sealed class TestSummary(TextWriter output)
     /// <summary>
     /// Prints the slowest, skipped and failed tests, followed by the line <c>N passed, N failed, N skipped</c>.
     /// </summary>
+    /// <param name="otherChecks">The commands for the checks that this run has omitted.</param>
     /// <returns>The exit code: 0 if nothing failed, otherwise 1.</returns>
-    public int Print()
+    public int Print(params IEnumerable<string> otherChecks)
     {
         var slowest = _outcomes.Where(test => test.Duration > TimeSpan.Zero).OrderByDescending(test => test.Duration);
         PrintSection(
@@ -60,6 +61,7 @@ internal sealed class TestSummary(TextWriter output)
         );
         var failures = FilterByVerdict(TestVerdict.Failed, _outcomes).ToList();
         PrintSection("Failed:", failures.Select(DescribeFailure));
+        PrintSection("More checks:", otherChecks);
 
         output.WriteLine();
         if (_outcomes.Count(outcome => outcome.IsFromEarlierRun) is > 0 and var kept)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Globalization;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
@@ -15,8 +14,6 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
     /// With at least this many simulation runs, the speed of the native simulator makes up for its compilation time.
     /// </summary>
     private const int NativeSimulationThreshold = 1000;
-
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(15);
 
     /// <summary>The variables that select the executables. Without them, the ordinary build runs.</summary>
     private ImmutableDictionary<string, string> _environment = [];
@@ -63,26 +60,18 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         var output = Path.Join(Paths.Artifacts, "simulator");
         await using (var dotnet = new DotNet())
         {
-            await dotnet.PublishNativeAsync(Project, TargetArchitecture.Amd64, output, cancellation);
+            await Console.Error.WriteLineAsync("Compiling the simulator to native code ...");
+            await ProgressTimer.ShowCompilationAsync(
+                dotnet.PublishNativeAsync(Project, TargetArchitecture.Amd64, output, cancellation)
+            );
         }
 
         return await RunAsync(Path.Join(output, Path.GetFileName(Project)), arguments);
     }
 
-    private static async Task ShowProgressAsync(Task compilation)
-    {
-        var stopwatch = Stopwatch.StartNew();
-        while (await Task.WhenAny(compilation, Task.Delay(ProgressInterval)) != compilation)
-        {
-            await Console.Error.WriteLineAsync($"  still compiling after {stopwatch.Elapsed.TotalSeconds:0} s");
-        }
-
-        await compilation;
-    }
-
     private async Task UseNativeProgramsAsync()
     {
-        await ShowProgressAsync(NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation));
+        await ProgressTimer.ShowCompilationAsync(NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation));
         _environment = NativePrograms.Environment;
     }
 
@@ -93,13 +82,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
     private async Task<int> BuildAndRunAsync(string project, string[] arguments, bool inMemory = false)
     {
-        await Console.Error.WriteLineAsync($"Compiling {project} and the projects that it needs ...");
-        await using (var dotnet = new DotNet())
-        {
-            // The next build with analyzers compiles these projects again, so no finding is missed.
-            await ShowProgressAsync(dotnet.CompileAsync(["build", project, "-p:RunAnalyzers=false"], cancellation));
-        }
-
+        await DotNet.BuildWithProgressAsync([project], cancellation);
         return await RunAsync(Paths.GetExecutable(project), arguments, inMemory);
     }
 

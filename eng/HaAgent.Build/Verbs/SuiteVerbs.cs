@@ -25,6 +25,14 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     private readonly TestSummary _summary = new(Console.Out);
     private readonly SavedResults _newResults = new(Paths.TestResults, resumes: false);
 
+    public Task<int> UnitAsync(TestSelection selection) =>
+        BuildAndRunAsync(
+            selection.Names.Count > 0
+                ? Suites.UnitTests
+                : [.. Suites.UnitTests.Select(suite => suite.InTier(TestTier.Quick))],
+            selection
+        );
+
     public Task<int> IntegrationAsync(TestSelection selection) => BuildAndRunAsync(Suites.IntegrationTests, selection);
 
     public async Task<int> EndToEndAsync(TestSelection selection, string dcs)
@@ -95,7 +103,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     /// <param name="majors">The major versions. Empty selects all supported versions.</param>
     public async Task<int> PostgresAsync(IReadOnlyList<int> majors)
     {
-        await DotNet.BuildAsync(Paths.Solution, cancellation);
+        await DotNet.BuildWithProgressAsync([Suites.Postgres.Directory, Suites.EndToEnd.Directory], cancellation);
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         foreach (var major in majors.Count > 0 ? majors : PostgresVersions.Supported)
         {
@@ -152,15 +160,18 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
             throw new BuildException($"--repeat must be at least 1, but it is {selection.Repetitions}.");
         }
 
+        suites = [.. suites.Where(suite => selection.Names.Count == 0 || selection.Names.Any(suite.MayHaveTest))];
+        if (suites.Count == 0)
+        {
+            throw new BuildException("No test has that name.");
+        }
+
         if (suites.Any(suite => suite.Project == Suites.Dcs.Project || suite.Project == Suites.EndToEnd.Project))
         {
             await ConsulDownload.EnsureAsync(cancellation);
         }
 
-        foreach (var suite in suites)
-        {
-            await DotNet.BuildAsync($"tests/{suite.Project}", cancellation);
-        }
+        await DotNet.BuildWithProgressAsync([.. suites.Select(suite => suite.Directory)], cancellation);
 
         var filter = selection.Names.SelectMany(name => new[] { "-method", $"*{name}*" });
         var filtered = suites.Select(suite => suite.WithArguments(filter) with { MayBeEmpty = true }).ToList();

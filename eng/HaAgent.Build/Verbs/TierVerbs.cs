@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Bullseye;
 using HaAgent.Build.Common;
@@ -9,11 +10,11 @@ using HaAgent.Build.Testing;
 
 namespace HaAgent.Build.Verbs;
 
-/// <summary>The verbs <c>check</c>, <c>test</c> and <c>test --all</c>, each defined as a graph of steps.</summary>
+/// <summary>The verbs <c>lint</c> and <c>test</c>, each defined as a graph of steps.</summary>
 /// <remarks>
-/// Tests with real servers mostly wait, and they fail if the servers are starved of CPU time. So those steps run one at
-/// a time, while the CPU-bound steps run beside them at idle priority. The graphs have only these two branches, because
-/// Bullseye, which executes them, runs at most one step per core. See docs/adr/0026-test-tiers.md.
+/// Tests with real servers fail if the servers are starved of CPU time. So those steps run one at a time, while the
+/// simulation runs beside them at idle priority. The graphs have only two branches, because Bullseye, which executes
+/// them, runs at most one step per core. See docs/adr/0026-test-tiers.md.
 /// </remarks>
 /// <param name="tier">The directory in <c>artifacts/test-results</c>, which gets a subdirectory for each step.</param>
 /// <param name="resumes">Whether the tests that have passed in the previous run are not run again.</param>
@@ -24,27 +25,46 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
     private readonly TestSummary _summary = new(Console.Out);
     private readonly Stopwatch _stopwatch = new();
     private readonly List<string> _omittedSteps = [];
+    private readonly ConcurrentDictionary<string, Stopwatch> _runningSteps = new();
 
     /// <summary>The steps that <c>--part</c> can select.</summary>
     public static string[] Parts { get; } =
-    ["unit", "integration", "newest-etcd", "end-to-end", "newest-postgresql", "mutants", "simulation", "docs"];
+    ["lint", "unit", "integration", "newest-etcd", "end-to-end", "newest-postgresql", "mutants", "simulation", "docs"];
 
-    public Task<int> CheckAsync()
+    public Task<int> LintAsync()
     {
-        AddBuildSteps();
-        AddTests("unit", after: ["build"], Suites.QuickTier([.. Suites.UnitTests, Suites.ShortSimulation]));
+        AddLintSteps(Suites.Architecture.InTier(TestTier.Quick));
         return RunAsync();
     }
 
     public Task<int> QuickAsync()
     {
-        AddBuildSteps();
-        AddTests("unit", after: ["build"], Suites.QuickTier(Suites.UnitTests));
-        AddTests("integration", after: ["unit"], Suites.QuickTier(Suites.IntegrationTests));
-        AddTests("end-to-end", after: ["integration"], Suites.QuickTier(Suites.EndToEnd));
+        Add("build", after: [], BuildTestsAsync);
+        AddTests("unit", after: ["build"], Suites.UnitTests.Select(InQuickTier));
+        AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(InQuickTier));
+        AddTests("end-to-end", after: ["integration"], InQuickTier(Suites.EndToEnd) with { ParallelClusters = null });
 
-        AddTests("simulation", after: ["build"], Suites.QuickTier(Suites.Simulation with { IdlePriority = true }));
+        AddTests("simulation", after: ["build"], Suites.SimulationSample with { IdlePriority = true });
+        return RunAsync(
+            "./build.sh lint             the formatter, the analyzers and the architecture tests",
+            "./build.sh test --extended  the other tests of a pull request: Consul, more clusters, every scenario",
+            "./build.sh test --all       all of these, the slow tests and the mutants; takes hours"
+        );
+
+        static TestSuite InQuickTier(TestSuite suite) => suite.InTier(TestTier.Quick);
+    }
+
+    public Task<int> ExtendedAsync()
+    {
+        Add("build", after: [], DownloadConsulAndBuildTestsAsync);
+        var unitTests = Suites.UnitTests.Select(suite => suite with { MayBeEmpty = true });
+        AddTests("integration", after: ["build"], Suites.IntegrationTests.Concat(unitTests).Select(InExtendedTier));
+        AddTests("end-to-end", after: ["integration"], InExtendedTier(Suites.EndToEnd));
+
+        AddTests("simulation", after: ["build"], InExtendedTier(Suites.Simulation) with { IdlePriority = true });
         return RunAsync();
+
+        static TestSuite InExtendedTier(TestSuite suite) => suite.InTier(TestTier.Extended);
     }
 
     /// <param name="parts">Some of <see cref="Parts"/>. Empty selects all.</param>
@@ -57,9 +77,15 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
             {
                 _omittedSteps.Add("publish");
             }
+
+            if (!parts.Contains("lint"))
+            {
+                _omittedSteps.AddRange("format-check", "analyzers", "architecture");
+            }
         }
 
-        AddBuildSteps();
+        AddLintSteps(Suites.Architecture);
+        Add("build", after: ["architecture"], DownloadConsulAndBuildTestsAsync);
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
@@ -74,14 +100,23 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         return RunAsync();
     }
 
-    private void AddBuildSteps()
+    private void AddLintSteps(TestSuite architectureTests)
     {
         Add("format-check", after: [], () => Lint.CheckAsync(cancellation));
-        Add("build", after: [], async () =>
-        {
-            await ConsulDownload.EnsureAsync(cancellation);
-            await DotNet.BuildAsync(Paths.Solution, cancellation);
-        });
+        Add("analyzers", after: [], () => Lint.AnalyzeAsync(cancellation));
+        AddTests("architecture", after: ["analyzers"], architectureTests);
+    }
+
+    private Task BuildTestsAsync()
+    {
+        TestSuite[] suites = [.. Suites.UnitTests, .. Suites.IntegrationTests, Suites.Simulation, Suites.EndToEnd];
+        return DotNet.BuildAsync(suites.Select(suite => suite.Directory), cancellation);
+    }
+
+    private async Task DownloadConsulAndBuildTestsAsync()
+    {
+        await ConsulDownload.EnsureAsync(cancellation);
+        await BuildTestsAsync();
     }
 
     private void AddTests(string name, string[] after, params IEnumerable<TestSuite> suites) =>
@@ -127,6 +162,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
     private async Task RunStepAsync(string step, Func<Task> action)
     {
         Report($"{step} started");
+        _runningSteps[step] = Stopwatch.StartNew();
         try
         {
             await action();
@@ -138,9 +174,13 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
             _summary.Add(TestOutcome.Failure($"step \"{step}\"", e is BuildException ? e.Message : e.ToString()));
             throw;
         }
+        finally
+        {
+            _runningSteps.TryRemove(step, out _);
+        }
     }
 
-    private async Task<int> RunAsync()
+    private async Task<int> RunAsync(params string[] otherChecks)
     {
         _stopwatch.Start();
         foreach (var step in _names.Except(_omittedSteps))
@@ -151,7 +191,9 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         try
         {
             // Discard Bullseye's own output, because it would report a step with failed tests as successful.
-            await _steps.RunWithoutExitingAsync(_names, new Options { Parallel = true }, outputWriter: TextWriter.Null);
+            var options = new Options { Parallel = true };
+            var run = _steps.RunWithoutExitingAsync(_names, options, outputWriter: TextWriter.Null);
+            await ProgressTimer.ShowAsync(run, ReportRunningSteps);
         }
         catch (TargetFailedException)
         {
@@ -159,7 +201,13 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
             cancellation.ThrowIfCancellationRequested();
         }
 
-        return _summary.Print();
+        return _summary.Print(otherChecks);
+    }
+
+    private void ReportRunningSteps()
+    {
+        var steps = _runningSteps.Select(step => $"{step.Key} ({step.Value.Elapsed.TotalSeconds:0} s)");
+        Report($"running: {string.Join(", ", steps.Order())}");
     }
 
     private void Report(string progress) =>

@@ -11,6 +11,7 @@ public sealed class SharedEtcd : SharedServer<EtcdServers>, IAsyncLifetime
     protected override Task<EtcdServers> StartAsync() => EtcdServers.StartAsync();
 }
 
+[Quick]
 public sealed class EtcdContractTests(SharedEtcd etcd) : BackendContractTests, IClassFixture<SharedEtcd>
 {
     protected override TimeSpan? ServerTimeout => TimeSpan.FromSeconds(30);

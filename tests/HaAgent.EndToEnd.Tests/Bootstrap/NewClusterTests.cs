@@ -35,7 +35,7 @@ public class NewClusterTests : ClusterTestBase
     }
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task Bootstraps_WhenPathsContainSpacesAndQuotes()
     {
         var leader = await StartAsync(new ClusterOptions { UseSpaceInPaths = true });

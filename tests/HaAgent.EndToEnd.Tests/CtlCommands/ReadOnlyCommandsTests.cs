@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.CtlCommands;
 public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedClusterTestBase(fixture)
 {
     [Fact]
-    [Quick]
+    [Extended]
     public async Task ShowsCurrentClusterState()
     {
         var expected = Cluster

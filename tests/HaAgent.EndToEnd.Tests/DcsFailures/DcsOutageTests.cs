@@ -36,7 +36,7 @@ public class DcsOutageTests : ClusterTestBase
     }
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task DemotesInTimeAndRecovers_WhenOutageIsLongerThanTtl()
     {
         var options = new ClusterOptions { DcsMembers = 3 };

@@ -10,7 +10,7 @@ public class PostgresCrashTests : ClusterTestBase
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task ReactsBeforeNextCycleAndKeepsRows_WhenPrimaryCrashes()
     {
         // With a long loop_wait, an agent that noticed the crash only in its next cycle would fail this test.

@@ -8,7 +8,7 @@ public class PrimaryHostLossTests : ClusterTestBase
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task KeepsRowsAndPromotesOnlyAfterLeaseExpires()
     {
         var options = new ClusterOptions();

@@ -15,7 +15,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task StopsPrimaryBeforeLeaseExpires_WhenAgentIsSuspended()
     {
         var oldLeader = await StartAsync(new ClusterOptions());

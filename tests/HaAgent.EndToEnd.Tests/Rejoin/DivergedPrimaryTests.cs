@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.Rejoin;
 public class DivergedPrimaryTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
+    [Extended]
     public async Task RewindsAndDiscardsDivergedRows() =>
         await DivergeAndAssertRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
 

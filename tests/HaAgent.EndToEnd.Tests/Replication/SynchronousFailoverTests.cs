@@ -13,7 +13,7 @@ namespace HaAgent.EndToEnd.Tests.Replication;
 public class SynchronousFailoverTests : ClusterTestBase
 {
     [Fact]
-    [Quick]
+    [Extended]
     public async Task PromotesSynchronousStandby_WhenAnotherReplicaIsAhead()
     {
         var oldLeader = await StartAsync(new ClusterOptions());

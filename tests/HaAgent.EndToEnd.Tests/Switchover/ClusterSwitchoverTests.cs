@@ -106,7 +106,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
     }
 
     [Fact]
-    [Quick]
+    [Extended]
     public async Task MovesHaProxyClientsAndClosesOldSessions()
     {
         var oldLeader = await StartAsync(new ClusterOptions { UseHaProxy = true });

@@ -16,22 +16,23 @@ public class RandomHistoryTests
     /// <summary>The completed batches by their size, so that several tests can check the same one.</summary>
     private static readonly ConcurrentDictionary<int, (HistoryBatch Batch, NodeEventReplay Replay)> Batches = new();
 
+    public static TheoryData<string> Backends => [.. Enum.GetNames<SimBackend>()];
+
     /// <summary>
     /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more histories.
     /// </summary>
     [Fact]
-    public void ViolatesNoInvariant()
-    {
-        var batch = Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch).Batch;
-        var report = new StringWriter();
-        SimReportWriter.WriteSummary(batch, report);
-        foreach (var failed in batch.Failed.Take(2))
-        {
-            SimReportWriter.WriteFailure(failed, report);
-        }
+    public void ViolatesNoInvariant() =>
+        AssertNoViolation(Batches.GetOrAdd(SimulationLimits.HistoryCount, RunBatch).Batch);
 
-        Assert.True(batch.Failed.Count == 0, report.ToString());
-        Assert.Distinct(batch.Hashes.Values); // Each seed must produce a different history.
+    [Theory]
+    [Quick]
+    [MemberData(nameof(Backends))]
+    public void ViolatesNoInvariant_InFirstHistoryOfBackend(string backend)
+    {
+        var batch = new HistoryBatch { Backend = Enum.Parse<SimBackend>(backend) };
+        batch.Run(firstSeed: 1, count: 1, threads: 1, stopAtFirst: false);
+        AssertNoViolation(batch);
     }
 
     [Fact]
@@ -55,9 +56,9 @@ public class RandomHistoryTests
     }
 
     [Fact]
-    public void DrawsEveryBackendAndFeature_InTheQuickTier()
+    public void DrawsEveryBackendAndFeature_InTheExtendedTier()
     {
-        var seeds = HistoryBatch.EnumerateSeeds(1, backend: null).Take(SimulationLimits.QuickHistoryCount).ToList();
+        var seeds = HistoryBatch.EnumerateSeeds(1, backend: null).Take(SimulationLimits.DefaultHistoryCount).ToList();
         var plans = seeds.ConvertAll(ClusterPlan.FromSeed);
 
         Assert.Equal(Enum.GetValues<SimBackend>(), plans.Select(plan => plan.Backend).Distinct().Order());
@@ -111,6 +112,19 @@ public class RandomHistoryTests
         var first = RunAndGetLog(seed);
         Assert.NotEmpty(first);
         Assert.Equal(first, RunAndGetLog(seed));
+    }
+
+    private static void AssertNoViolation(HistoryBatch batch)
+    {
+        var report = new StringWriter();
+        SimReportWriter.WriteSummary(batch, report);
+        foreach (var failed in batch.Failed.Take(2))
+        {
+            SimReportWriter.WriteFailure(failed, report);
+        }
+
+        Assert.True(batch.Failed.Count == 0, report.ToString());
+        Assert.Distinct(batch.Hashes.Values); // Each seed must produce a different history.
     }
 
     private static (HistoryBatch, NodeEventReplay) RunBatch(int count)

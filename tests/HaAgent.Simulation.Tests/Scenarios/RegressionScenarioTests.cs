@@ -9,6 +9,14 @@ public class RegressionScenarioTests
 
     public static TheoryData<string> ScenarioNames => ScenarioFiles.List(ScenarioDirectory);
 
+    /// <summary>Every twentieth scenario.</summary>
+    public static TheoryData<string> SampleNames => [.. ScenarioNames.Chunk(20).Select(rows => rows[0].Data)];
+
+    [Theory]
+    [Quick]
+    [MemberData(nameof(SampleNames))]
+    public void PassesSampledScenario(string scenario) => ScenarioFiles.Run(ScenarioDirectory, scenario, seeds: 1);
+
     [Fact]
     public void LogsNodeEventsAndDecisions()
     {

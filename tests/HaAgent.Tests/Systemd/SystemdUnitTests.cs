@@ -45,6 +45,7 @@ public class SystemdUnitTests
     }
 
     [Fact]
+    [Extended]
     public async Task IsValid()
     {
         var unit = await File.ReadAllTextAsync(
@@ -59,6 +60,7 @@ public class SystemdUnitTests
     }
 
     [Fact]
+    [Extended]
     public async Task FollowerUnitHasNoWarnings() =>
         Assert.Empty(await VerifyUnitAsync(File.ReadAllText(Path.Join(UnitDirectory, "haagent-pgbouncer.service"))));
 
