@@ -268,7 +268,7 @@ internal static class NodeProblem
             );
         }
 
-        var obstacle = Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view);
+        var obstacle = Eligibility.CheckData(view) ?? OtherWriters.CheckIncomingWal(view);
         if (view.IsLeaderlessFor(NormalElectionTime))
         {
             obstacle = Disqualification.Find(view)

@@ -266,7 +266,7 @@ internal static class ElectionRules
         var isServerQueryPending =
             response is PeerResponse.Unreachable { Failure: PeerFailure.Refused, Server: null }
             && view.State.Peers.PollingSince is not null;
-        var obstacle = isServerQueryPending ? ReasonId.WaitingForPeers : Eligibility.CheckIncomingWal(view);
+        var obstacle = isServerQueryPending ? ReasonId.WaitingForPeers : OtherWriters.CheckIncomingWal(view);
         return obstacle is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
     }
 
@@ -419,7 +419,7 @@ internal static class ElectionRules
 
     private static Decision AcquireUnlessPrimaryRuns(NodeView view, ReasonId reasonId)
     {
-        if (view.Settings.Standby is null && Eligibility.CheckOtherPrimaries(view) is { } objection)
+        if (view.Settings.Standby is null && OtherWriters.CheckOtherPrimaries(view) is { } objection)
         {
             return new Wait(objection, GetRecheckTime(view));
         }

@@ -42,7 +42,7 @@ internal static class WriteGate
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
             ?? ReleaseLockIfIneligible(
                 view,
-                Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMemberPositions(view, end)
+                OtherWriters.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMemberPositions(view, end)
             );
         return precedingStep ?? StartAsStandbyIfUnproven(view, end);
     }
@@ -72,23 +72,24 @@ internal static class WriteGate
         return origin switch
         {
             LockOrigin.ManualFailover => PollMembers(view, since: default)
-                ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view)),
+                ?? ReleaseLockIfIneligible(view, OtherWriters.CheckOtherPrimaries(view)),
 
             // The previous leader may still run, but the promotion ends the replication that its commits wait for.
             LockOrigin.EarlyTakeover when EarlyTakeoverPolicy.IsRequiredStandby(view) => ReleaseLockIfIneligible(
                 view,
-                Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view, deposed: view.Cluster!.Sync.Leader)
+                Eligibility.CheckData(view)
+                    ?? OtherWriters.CheckOtherPrimaries(view, deposed: view.Cluster!.Sync.Leader)
             ),
             LockOrigin.Inherited or LockOrigin.EarlyTakeover => ReleaseLockIfIneligible(
                 view,
                 Eligibility.CheckData(view) ?? CheckDcsRollback(view)
             )
                 ?? PollMembers(view, since: default)
-                ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
+                ?? ReleaseLockIfIneligible(view, OtherWriters.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 
             // The election or the previous leader has just compared this node with the other members, so no further
             // poll is needed.
-            _ => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
+            _ => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? OtherWriters.CheckOtherPrimaries(view)),
         };
     }
 
@@ -254,7 +255,7 @@ internal static class WriteGate
 
         return Eligibility.CheckTimeline(view.Timeline(), view.Cluster?.ClusterTimeline ?? default)
             ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), view.Position()))
-            ?? Eligibility.CheckIncomingWal(view);
+            ?? OtherWriters.CheckIncomingWal(view);
     }
 
     /// <summary>
