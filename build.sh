@@ -63,13 +63,13 @@ need_zookeeper() {
 need_quick_tier() {
   need_postgresql
   need etcd-server etcd
+  need etcd-client etcdctl
   need haproxy haproxy
   need openssl openssl
 }
 
 need_cluster() {
   need_quick_tier
-  need etcd-client etcdctl
   need pgbouncer pgbouncer
   need_consul
 }

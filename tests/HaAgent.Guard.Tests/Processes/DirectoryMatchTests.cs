@@ -100,9 +100,15 @@ public sealed class DirectoryMatchTests : IDisposable
         await Eventually.HoldsAsync(
             "the server runs",
             WaitTimeout,
-            () => new FileInfo($"/proc/{pid}/exe").LinkTarget == _ours.Binary,
+            () => ReadExecutable()?.EndsWith(_ours.Binary, StringComparison.Ordinal) == true,
             TestContext.Current.CancellationToken
         );
+        Assert.SkipUnless(
+            ReadExecutable() == _ours.Binary,
+            "In a chroot, /proc shows the paths of another mount namespace as they are outside of the chroot."
+        );
         return pid;
+
+        string? ReadExecutable() => new FileInfo($"/proc/{pid}/exe").LinkTarget;
     }
 }
