@@ -27,7 +27,16 @@ internal sealed class FakePostgresProcesses : IDisposable
     public int RunningCount => _processes.Count(process => !process.HasExited);
 
     /// <summary>Starts a server that exits on SIGQUIT.</summary>
-    public Process Start() => Run(Binary, DataDirectory, "-c", "read _");
+    public Process Start()
+    {
+        // If the tests are a background job of a shell, their children inherit that SIGQUIT is ignored.
+        var process = Run("env", DataDirectory, "--default-signal=QUIT", Binary, "-c", "read _");
+        var commandLine = $"/proc/{process.Id}/cmdline";
+        Assert.True(SpinWait.SpinUntil(HasStarted, TimeSpan.FromSeconds(30)), "The server did not start.");
+        return process;
+
+        bool HasStarted() => File.ReadAllText(commandLine).StartsWith(Binary, StringComparison.Ordinal);
+    }
 
     /// <summary>Starts a server that ignores SIGQUIT, SIGINT and SIGTERM.</summary>
     public Process StartIgnoringSignals() => Run(Binary, DataDirectory, "-c", "trap '' QUIT INT TERM; read _");
