@@ -22,6 +22,7 @@ internal sealed class Given
     public static readonly Instant Now = new(TimeSpan.FromHours(1).Ticks);
     public static readonly DateTimeOffset Today = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);
     public static readonly Lsn DefaultLsn = new(0x5000000);
+    public static readonly ServerAddress PrimaryAddress = new(new("a"), "postgres://10.0.0.1:5432/a");
 
     private NodeView _view;
 
@@ -343,7 +344,10 @@ internal sealed class Given
     }
 
     public Given WithUnreachablePeer(string peer, PeerFailure failure = PeerFailure.TimedOut) =>
-        WithPeer(peer, new PeerResponse.Unreachable(failure));
+        WithPeer(peer, new PeerResponse.Unreachable(failure)).WithPeerServer(peer, RemoteServerState.Unreachable);
+
+    public Given WithPeerServer(string peer, RemoteServerState state) =>
+        WithState(s => s.Apply(new PeerServerPolled(new(peer), Now, state)));
 
     public Given WithLeaderLost(LockEndCause cause = LockEndCause.Expired, bool early = false, string leader = "a") =>
         WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), cause, early) }));
@@ -397,7 +401,7 @@ internal sealed class Given
                 {
                     RenewAt = self == "a" ? Instant.Never : default,
                     LastWithLeader = cluster,
-                    LeaderActiveAt = Now,
+
                     AppliedReloadCount = 0,
                 }
             ),

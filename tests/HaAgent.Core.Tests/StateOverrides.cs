@@ -126,10 +126,6 @@ internal sealed class StateOverrides
     {
         set => Add(s => s with { Dcs = s.Dcs with { RegisteredSince = value } });
     }
-    public Instant? LeaderActiveAt
-    {
-        set => Add(s => s with { Dcs = s.Dcs with { LeaderActiveAt = value } });
-    }
     public ImmutableDictionary<NodeName, PeerReading> PeerReadings
     {
         set => Add(s => s with { Peers = s.Peers with { Readings = value } });

@@ -148,6 +148,7 @@ public sealed partial record NodeState
             HostsProbed round => this with { Suspicion = HostSuspicion.Update(Suspicion, round) },
             HostProbingStopped => this with { Suspicion = null },
             PeerPollStarted started => this with { Peers = Peers.WithPollStarted(started.At) },
+            PeerServerPolled server => this with { Peers = Peers.WithServer(server) },
             PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
             PeerPollEnded => this with { Peers = Peers.WithPollEnded() },
             _ => null,

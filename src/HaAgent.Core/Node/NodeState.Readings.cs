@@ -519,7 +519,7 @@ public sealed partial record NodeState
 
     private NodeState ApplyDcsSnapshot(NodeView view)
     {
-        if (view.Dcs is not DcsReading.Available { Cluster: var cluster, AsOf: var asOf })
+        if (view.Dcs is not DcsReading.Available { Cluster: var cluster, AsOf: var asOf } reading)
         {
             return this;
         }
@@ -537,13 +537,13 @@ public sealed partial record NodeState
         };
         if (cluster.Leader is null)
         {
-            var dcsState = state.Dcs.WithoutLeader(cluster, view.Self, view.At, view.LeaseExpiry);
+            var dcsState = state.Dcs.WithoutLeader(cluster, view.At, reading.EarliestLeaseExpiry);
             return state with { Dcs = dcsState, Peers = dcsState.Loss == Dcs.Loss ? Peers : Peers.WithoutReadings() };
         }
 
         state = state with
         {
-            Dcs = state.Dcs.WithLeader(cluster, view.At),
+            Dcs = state.Dcs.WithLeader(cluster),
             Peers = Peers.WithLeaderSeen(),
             Leadership = HasAnotherMemberLed(view) ? Leadership.WithSuccessor() : Leadership,
         };

@@ -251,6 +251,7 @@ public enum ReasonId
     BehindLeaderOptime,
     SyncStateUnproven,
     StillReceivingWal,
+    PrimaryMayBeRunning,
     NewerHistoryKept,
     ReplayingBeforePromotion,
     ReplayCanceled,

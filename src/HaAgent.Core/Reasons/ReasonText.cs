@@ -246,7 +246,7 @@ public static class ReasonText
             PrimaryRaceBackoff =>
                 $"My ({self}) wal position moved since last heart beat loop, {Math.Ceiling(facts.Remaining.TotalSeconds)} seconds until leader race",
             LeaseExpiredEarly =>
-                $"the lease of {facts.Node} expired earlier than expected: checking whether {facts.Node} is still primary",
+                $"the lease of {facts.Node} was revoked: waiting up to {Math.Ceiling(facts.Remaining.TotalSeconds):0} s until that server has stopped",
             LagTooLarge =>
                 $"My wal position exceeds maximum replication lag ({facts.LocalLsn} behind {facts.OtherLsn} by more than {facts.MaximumLag})",
             NotSynchronous =>
@@ -333,15 +333,16 @@ public static class ReasonText
                 "refusing to become primary: /sync names this node, but its data directory may have been replaced after /sync was written, and has not caught up with a primary",
             NewerTimelineKnown =>
                 $"refusing to become primary: the local data is on timeline {facts.LocalTimeline}, but the cluster has reached timeline {facts.OtherTimeline}",
-            PeerIsPrimary => $"refusing to become primary: {facts.Node} is running as primary",
+            PeerIsPrimary => $"{facts.Node} is running as primary without the leader lock",
             PeerHasMoreWal =>
                 $"refusing to become primary: {facts.Node} has WAL up to {facts.OtherLsn}, and the local WAL ends at {facts.LocalLsn}",
             BehindLeaderOptime =>
                 $"refusing to become primary without an election: /status shows {facts.OtherLsn}, and the local WAL ends at {facts.LocalLsn}",
             SyncStateUnproven =>
                 "refusing to become primary without an election: /sync does not show that this node has every commit",
-            StillReceivingWal =>
-                "refusing to become primary: the previous primary may still accept writes, or a replica is still receiving WAL from it",
+            StillReceivingWal => "refusing to become primary: the previous primary still accepts writes or sends WAL",
+            PrimaryMayBeRunning =>
+                "refusing to become primary: the previous primary does not respond, and may not have been fenced",
             NewerHistoryKept =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is neither rewound nor removed",
             StandbyConfigLost =>

@@ -28,7 +28,7 @@ internal abstract class CachingDcs : IAsyncDisposable
     /// <summary>The cached state if a read has recently confirmed it; otherwise the reason why none has.</summary>
     public DcsReading Latest =>
         _connection.Freshness.ConfirmedAt is { } confirmed && _connection.Freshness.IsFresh(confirmed)
-            ? new DcsReading.Available(Cache.State, confirmed)
+            ? CreateReading(Cache.State, confirmed)
             : new DcsReading.Unavailable(WatchFailure);
 
     public IReadOnlyList<string> Notices => _connection.Notices.All;
@@ -48,6 +48,8 @@ internal abstract class CachingDcs : IAsyncDisposable
     protected abstract ILeaderLock LeaderLock { get; }
 
     protected abstract DcsFailure WatchFailure { get; }
+
+    protected virtual DcsReading.Available CreateReading(ClusterState state, Instant asOf) => new(state, asOf);
 
     public void InheritLeases(IEnumerable<LeaseId> leases) => Ownership.InheritLeases(leases);
 

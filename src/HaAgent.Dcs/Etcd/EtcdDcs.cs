@@ -31,6 +31,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
     private readonly EtcdConnection _connection;
     private readonly EtcdLease _lease;
     private readonly EtcdLeaderLock _leaderLock;
+    private readonly LeaderLeaseObserver _leaderLease;
     private readonly HedgedRefresh _hedgedRefresh;
     private readonly EtcdWatch _watch;
     private readonly DcsKeys _keys;
@@ -50,6 +51,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         _lease = new EtcdLease(connection);
         var refresher = new KeyCacheRefresher(connection, Cache, _keys);
         _leaderLock = new EtcdLeaderLock(connection, _client, _lease, refresher, options, Ownership);
+        _leaderLease = new LeaderLeaseObserver(_connection);
         _hedgedRefresh = new HedgedRefresh(connection, refresher);
         _watch = new EtcdWatch(connection, refresher);
 
@@ -195,13 +197,26 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
             _lease.Forget(lease.Id);
         }
 
-        return UpdateCache(name, write);
+        // A replica rewrites its key soon after a leader change, which can be a whole loop_wait before its renewal.
+        var outcome = UpdateCache(name, write);
+        if (outcome == WriteOutcome.Written && _leaderLease.GetEarliestExpiry(Cache.State.Leader) is null)
+        {
+            await ObserveLeaderLeaseAsync(new(deadline, cancellationToken));
+        }
+
+        return outcome;
     }
 
     public async Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken)
     {
         var reply = await RenewLeaseAsync(EtcdRetryMode.UntilDeadline, new(deadline, cancellationToken));
-        return reply.IsOk ? WriteOutcome.Written : WriteOutcome.Unknown;
+        if (!reply.IsOk)
+        {
+            return WriteOutcome.Unknown;
+        }
+
+        await ObserveLeaderLeaseAsync(new(deadline, cancellationToken));
+        return WriteOutcome.Written;
     }
 
     public override async Task<WriteOutcome> CreateAsync(
@@ -276,6 +291,14 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
             await _connection.Login.TryPendingUserAsync(_connection.CreateLoginCalls(attempt));
         }
     }
+
+    protected override DcsReading.Available CreateReading(ClusterState state, Instant asOf) =>
+        new(state, asOf) { EarliestLeaseExpiry = _leaderLease.GetEarliestExpiry(state.VanishedLock?.Key) };
+
+    private Task ObserveLeaderLeaseAsync(DcsCall call) =>
+        Cache.State.Leader is { LeaseId.IsNone: false } leader && leader.Name != _self
+            ? _leaderLease.ObserveAsync(leader.LeaseId, call)
+            : Task.CompletedTask;
 
     /// <summary>Returns this node's member key if it is attached to the current lease; otherwise null.</summary>
     private StoredKey? FindOwnMemberKey() =>

@@ -105,7 +105,7 @@ internal static class ConditionText
 
     private static ConditionKind GetKind(Rule rule, Reason reason)
     {
-        if (rule.Method == ElectionRules.WaitIfDataIsOutdated || rule.Method == ElectionRules.WaitIfPreviousPrimaryRuns)
+        if (rule.Method == ElectionRules.WaitIfDataIsOutdated || reason.Id == ReasonId.PrimaryMayBeRunning)
         {
             return ConditionKind.OutdatedData;
         }
@@ -152,7 +152,17 @@ internal static class ConditionText
                 $"the primary may reclaim the lock for another {FormatSeconds(facts.Remaining)}",
                 "a wait of one ttl"
             ),
-            ReasonId.StillReceivingWal => ("previous primary", "still sends WAL", "stopped"),
+            ReasonId.StillReceivingWal => (
+                "previous primary",
+                "still accepts writes or sends WAL",
+                "stopped on its host"
+            ),
+            ReasonId.PrimaryMayBeRunning => ("previous primary", "may not have been fenced", "stopped on its host"),
+            ReasonId.LeaseExpiredEarly => (
+                "revoked lease",
+                $"{facts.Node} may rely on it for another {FormatSeconds(facts.Remaining)}",
+                "a wait of one ttl"
+            ),
             ReasonId.PeerIsPrimary or ReasonId.PrimaryStillAlive => (
                 "other primary",
                 $"{facts.Node} runs as primary",

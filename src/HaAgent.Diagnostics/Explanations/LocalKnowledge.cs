@@ -38,11 +38,8 @@ public sealed record LocalKnowledge(
     [
         Decider.GetRule(ElectionRules.WaitIfIneligible),
         Decider.GetRule(ElectionRules.WaitIfDataIsOutdated),
-        Decider.GetRule(ElectionRules.WaitForReclaim),
+        Decider.GetRule(ElectionRules.WaitForOtherWriters),
     ];
-
-    /// <summary>The rule that waits for a primary without a lock. It applies only without a leader.</summary>
-    private static readonly Rule IncomingWalRule = Decider.GetRule(ElectionRules.WaitIfPreviousPrimaryRuns);
 
     private static readonly TimeSpan MinStallTime = TimeSpan.FromSeconds(3);
 
@@ -74,18 +71,25 @@ public sealed record LocalKnowledge(
         }
 
         var reasons = view.IsLeaderless()
-            ? ElectionForecast.FindReasons(view, [.. LocalRules, IncomingWalRule])
+            ? ElectionForecast.FindReasons(view, LocalRules)
             : ElectionForecast
                 .FindReasons(
                     ElectionForecast.Observe(view, ElectionForecast.WithLeaderLost(cluster), view.At),
                     LocalRules
                 )
                 // A short abstention ends before the leader's lease could expire.
-                .Where(found => found.Reason.Id != ReasonId.Abstaining);
+                .Where(found => found.Reason.Id != ReasonId.Abstaining)
+                // The leader is assumed to be lost, so the signs that it runs do not count.
+                .Where(found =>
+                    found.Rule.Method != ElectionRules.WaitForOtherWriters
+                    || found.Reason.Id == ReasonId.WaitingForReclaim
+                );
 
         // The reader of the response sees for itself whether there is a position, and its information is newer.
         var conditions = reasons
-            .Where(found => found.Reason.Id != ReasonId.PositionUnknown)
+            .Where(found =>
+                found.Reason.Id is not (ReasonId.PositionUnknown or ReasonId.PollingPeers or ReasonId.WaitingForPeers)
+            )
             .Select(found => ConditionText.Describe(view, found.Rule, found.Reason));
         return view.Settings.Standby is null && view.HasGuardFailedToStart()
             ? conditions.Prepend(ConditionText.GuardUnavailable)

@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
@@ -92,6 +93,12 @@ internal static class ReconstructedView
         foreach (var (name, response) in responses.Where(entry => entry.Key != view.Self))
         {
             view = Apply(view, new PeerResponded(new PeerReading(name, view.At, response)));
+        }
+
+        // Assume that the previous primary was fenced. A member that knows otherwise reports that as a condition.
+        foreach (var server in OtherWriters.GetServersToPoll(view))
+        {
+            view = Apply(view, new PeerServerPolled(server.Name, view.At, RemoteServerState.Standby));
         }
 
         return view.Sql() is { } sql

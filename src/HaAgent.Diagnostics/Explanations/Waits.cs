@@ -102,7 +102,7 @@ internal static class Waits
                 new WaitEnd.SteadyState(),
 
             FencingInProgress => new WaitEnd.Deadline("SIGKILL follows"),
-            DcsRequestPending or LeaseExpiredEarly => new WaitEnd.Deadline("retry_timeout"),
+            DcsRequestPending => new WaitEnd.Deadline("retry_timeout"),
             ConfirmingLock or ReclaimingLock or EarlyTakeoverObserved or LeaseTooShortToStart => new WaitEnd.Deadline(
                 "the lease is renewed or expires"
             ),
@@ -110,6 +110,7 @@ internal static class Waits
             or PromotionKeepsFailing
             or FailsafePromiseActive
             or WaitingForReclaim
+            or LeaseExpiredEarly
             or BehindReleasedLeader
             or PeerTlsFailed
             or PeerIsHealthier
@@ -180,7 +181,7 @@ internal static class Waits
             or NewerTimelineKnown
             or PeerHasMoreWal => MissingCommits,
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
-            StillReceivingWal => UnfencedPrimary,
+            StillReceivingWal or PrimaryMayBeRunning => UnfencedPrimary,
             StandbyConfigLost => FormerStandbyCluster,
             NotListedInFailsafe => UnlistedInFailsafe,
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,

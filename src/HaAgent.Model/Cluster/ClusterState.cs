@@ -331,6 +331,11 @@ public sealed record ClusterStatus(
     /// </summary>
     public Timeline FinalTimeline { get; init; }
 
+    /// <summary>
+    /// The primary that wrote the key; null if it runs Patroni. Unlike the member key, this outlasts the lease.
+    /// </summary>
+    public ServerAddress? Primary { get; init; }
+
     /// <summary>The site of the last leader that had one; otherwise null.</summary>
     public string? CurrentSite { get; init; }
 

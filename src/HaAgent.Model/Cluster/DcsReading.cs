@@ -12,7 +12,14 @@ public abstract record DcsReading
     /// current by a watch.
     /// </summary>
     /// <param name="AsOf">When the snapshot was last known to be current.</param>
-    public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
+    public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading
+    {
+        /// <summary>
+        /// The earliest time at which the lease of <see cref="ClusterState.VanishedLock"/> could have expired. Null if
+        /// that is unknown, or if the backend itself makes candidates wait for the leader's last renewal.
+        /// </summary>
+        public Instant? EarliestLeaseExpiry { get; init; }
+    }
 
     /// <summary>
     /// The DCS gave no usable response before the deadline. This result proves neither that the leader lock is held nor

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
@@ -30,11 +32,13 @@ internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServic
         );
 
         // Poll each member separately, so that an unreachable member does not delay the other responses.
-        await Task.WhenAll([localProbe, .. addresses.Select(peer => PollOneAsync(view, peer, timeout))]);
+        var agents = addresses.Select(peer => PollOneAsync(peer, timeout));
+        var servers = OtherWriters.GetServersToPoll(view).Select(server => PollServerAsync(server, timeout));
+        await Task.WhenAll([localProbe, .. agents, .. servers]);
         loop.Node.ApplyAndWake(new PeerPollEnded());
     }
 
-    private async Task PollOneAsync(NodeView view, PeerAddress peer, TimeSpan timeout)
+    private async Task PollOneAsync(PeerAddress peer, TimeSpan timeout)
     {
         // An exception is treated like a timeout: the member's state is unknown.
         var unknown = new PeerReading(
@@ -47,41 +51,37 @@ internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServic
             () => peers.PollAsync([peer], timeout, CancellationToken.None),
             fallback: [unknown]
         );
-        foreach (var agentReading in readings)
+        foreach (var reading in readings)
         {
-            var reading = await AddServerStateAsync(view, agentReading, timeout);
-            var status = Describe(reading.Response);
-            EffectsLog.PeerStatus(
-                loop.Logger,
-                _statusLogFilter.GetLevel(reading.Name.Value, status),
-                reading.Name,
-                status
-            );
+            LogStatus(reading.Name, source: "agent", Describe(reading.Response));
             loop.Node.ApplyAndWake(new PeerResponded(reading));
         }
     }
 
-    /// <summary>Asks the previous leader's server for its role if its agent is not running.</summary>
-    private async Task<PeerReading> AddServerStateAsync(NodeView view, PeerReading reading, TimeSpan timeout)
+    private async Task PollServerAsync(ServerAddress server, TimeSpan timeout)
     {
-        if (
-            reading.Response is not PeerResponse.Unreachable { Failure: PeerFailure.Refused } refused
-            || reading.Name != view.State.Dcs.Loss?.Leader
-        )
-        {
-            return reading;
-        }
-
-        // Report the refusal first, or the election would soon continue as if the host were lost.
-        loop.Node.ApplyAndWake(new PeerResponded(reading));
-        var url = view.State.Dcs.LastWithLeader?.LeaderMember?.ConnUrl ?? "";
+        var polledAt = Instant.Now(loop.Clock);
         var state = await loop.Faults.EvaluateAsync(
-            "a query of the previous leader's server",
-            () => postgres.QueryRemoteRoleAsync(url, timeout),
+            "a query of the previous primary",
+            () => postgres.QueryRemoteRoleAsync(server.ConnUrl ?? "", timeout),
             RemoteServerState.Unreachable
         );
-        return reading with { Response = refused with { Server = state } };
+        LogStatus(server.Name, source: "server", Describe(state));
+        loop.Node.ApplyAndWake(new PeerServerPolled(server.Name, polledAt, state));
     }
+
+    private void LogStatus(NodeName name, string source, string status) =>
+        EffectsLog.PeerStatus(loop.Logger, _statusLogFilter.GetLevel($"{source} {name}", status), name, status);
+
+    private static string Describe(RemoteServerState state) =>
+        state switch
+        {
+            RemoteServerState.Primary => "its PostgreSQL runs as primary",
+            RemoteServerState.Standby => "its PostgreSQL is in recovery",
+            RemoteServerState.Stopped => "its PostgreSQL port refuses connections",
+            RemoteServerState.Rejected => "its PostgreSQL rejected the query for its role",
+            _ => "its PostgreSQL did not respond",
+        };
 
     private static string Describe(PeerResponse response)
     {
@@ -89,9 +89,6 @@ internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServic
         {
             return (PeerResponse.Unreachable)response switch
             {
-                { Server: RemoteServerState.Primary } => "its agent is not running, but its PostgreSQL runs as primary",
-                { Server: RemoteServerState.Standby } => "its agent is not running, and its PostgreSQL is in recovery",
-                { Server: RemoteServerState.Stopped } => "neither its agent nor its PostgreSQL is running",
                 { Failure: PeerFailure.Refused } => "connection refused, so its agent is not running",
                 { Failure: PeerFailure.TlsFailed } => "unknown, because the TLS handshake failed",
                 { Failure: PeerFailure.NoPosition } =>

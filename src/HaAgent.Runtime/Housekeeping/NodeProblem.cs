@@ -259,7 +259,7 @@ internal static class NodeProblem
 
     private static Finding? FindElectionBlocker(NodeView view)
     {
-        if (LockReclaim.WaitForPrimary(view) is not null)
+        if (LockReclaim.GetDeadline(view) is not null)
         {
             return ElectionBlocked.Critical(
                 "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock",
@@ -268,7 +268,9 @@ internal static class NodeProblem
             );
         }
 
-        var obstacle = Eligibility.CheckData(view) ?? OtherWriters.CheckIncomingWal(view);
+        var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
+        var needsOperator = writer is { IsUnfenced: true } or { Evidence: WriterEvidence.OtherReplicaConnected };
+        var obstacle = Eligibility.CheckData(view) ?? (needsOperator ? writer?.ToReason(view.At) : null);
         if (view.IsLeaderlessFor(NormalElectionTime))
         {
             obstacle = Disqualification.Find(view)

@@ -53,7 +53,8 @@ internal static class StatusRecordTask
             retained,
             timeline,
             flushed,
-            view.Site ?? cluster.Status.CurrentSite
+            view.Site ?? cluster.Status.CurrentSite,
+            new ServerAddress(view.Self, cluster.LeaderMember?.ConnUrl)
         );
         return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
     }

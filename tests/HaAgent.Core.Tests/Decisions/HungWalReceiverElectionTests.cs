@@ -24,7 +24,12 @@ public class HungWalReceiverElectionTests
     [InlineData("c", ReplicationState.Streaming, true)]
     [InlineData(null, ReplicationState.None, true)]
     public void Waits_WhenPrimaryMayBeRunning(string? upstream, ReplicationState state, bool isPeerHung) =>
-        Candidate(upstream, state, isPeerHung).AssertDecision<Decision.Wait>(ReasonId.StillReceivingWal);
+        Candidate(upstream, state, isPeerHung)
+            .AssertDecision<Decision.Wait>(
+                upstream == "a" && state == ReplicationState.Streaming
+                    ? ReasonId.StillReceivingWal
+                    : ReasonId.PrimaryMayBeRunning
+            );
 
     [Fact]
     public void Waits_WhenOwnReceiverHangs() =>
@@ -35,8 +40,8 @@ public class HungWalReceiverElectionTests
     [Theory]
     [InlineData(RemoteServerState.Standby, ReplicationState.Streaming, ReasonId.AcquiringAsBestCandidate)]
     [InlineData(RemoteServerState.Stopped, ReplicationState.Streaming, ReasonId.StillReceivingWal)]
-    [InlineData(RemoteServerState.Rejected, ReplicationState.None, ReasonId.StillReceivingWal)]
-    [InlineData(RemoteServerState.Unreachable, ReplicationState.None, ReasonId.StillReceivingWal)]
+    [InlineData(RemoteServerState.Rejected, ReplicationState.None, ReasonId.PrimaryMayBeRunning)]
+    [InlineData(RemoteServerState.Unreachable, ReplicationState.None, ReasonId.PrimaryMayBeRunning)]
     public void UsesResponseOfServer_WhenPeerAppearsToStream(
         RemoteServerState server,
         ReplicationState state,
@@ -55,7 +60,7 @@ public class HungWalReceiverElectionTests
 
     [Theory]
     [InlineData(true, ReasonId.AcquiringAsBestCandidate)]
-    [InlineData(false, ReasonId.StillReceivingWal)]
+    [InlineData(false, ReasonId.PrimaryMayBeRunning)]
     public void TrustsRefusedConnection_UnlessWorkingReceiverStreams(bool isHung, ReasonId expected)
     {
         var given = WithServer(Candidate("a", ReplicationState.None, isPeerHung: false), RemoteServerState.Stopped)
@@ -72,7 +77,7 @@ public class HungWalReceiverElectionTests
 
     [Theory]
     [InlineData(0, ReasonId.AcquiringAsBestCandidate)]
-    [InlineData(100, ReasonId.StillReceivingWal)]
+    [InlineData(100, ReasonId.PrimaryMayBeRunning)]
     public void TrustsLaggingReceiver_OnlyIfItHasAdvanced(ulong receivedBytes, ReasonId expected)
     {
         var published = new Lsn(Given.DefaultLsn.Value - 1000);
@@ -97,11 +102,7 @@ public class HungWalReceiverElectionTests
             .WithWriteFault(WriteFault.RecoveryHung, seconds: 3)
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
-    private static Given WithServer(Given given, RemoteServerState server)
-    {
-        var response = new PeerResponse.Unreachable(PeerFailure.Refused) { Server = server };
-        return given.WithState(s => s.Apply(new PeerResponded(new(new("a"), Given.Now, response))));
-    }
+    private static Given WithServer(Given given, RemoteServerState server) => given.WithPeerServer("a", server);
 
     private static Given Candidate(string? upstream, ReplicationState state, bool isPeerHung, bool isHung = false)
     {

@@ -46,21 +46,6 @@ public class ReplicaRuleTests
     }
 
     [Fact]
-    public void PollsOnlyOldLeader_WhenLeaseExpiredEarly() =>
-        Assert.Equal(
-            "a",
-            Assert
-                .Single(
-                    Given
-                        .Replica()
-                        .WithLeaderLost(early: true)
-                        .AssertDecision<Decision.PollPeers>(ReasonId.LeaseExpiredEarly)
-                        .Peers
-                )
-                .Name.Value
-        );
-
-    [Fact]
     public void WaitsLongerForResponseOfReplicaThanOfOldLeader()
     {
         PollingFor(Given.Replica().WithLeaderLost().WithPeer("c", DefaultLsn), 999)
@@ -71,7 +56,9 @@ public class ReplicaRuleTests
             .AssertDecision<Decision.Wait>(ReasonId.WaitingForPeers);
 
         static Given PollingFor(Given given, int milliseconds) =>
-            given.WithState(s => s.With(new() { PollingSince = Given.Now - TimeSpan.FromMilliseconds(milliseconds) }));
+            given
+                .WithState(s => s.With(new() { PollingSince = Given.Now }))
+                .With(view => view with { At = Given.Now + TimeSpan.FromMilliseconds(milliseconds) });
     }
 
     [Fact]

@@ -242,7 +242,8 @@ public class MemberSlotTests
                 Given.DefaultLsn,
                 [new("b", OldLsn), new("c", OldLsn), new("a", Given.DefaultLsn)],
                 ["a", "b", "c"],
-                new(1)
+                new(1),
+                primary: Given.PrimaryAddress
             ),
             written.Json
         );

@@ -233,9 +233,18 @@ public class PermanentSlotTests
             new("b", OldLsn),
             new("a", Given.DefaultLsn),
         ];
-        Assert.Equal(StatusRecord.Write(Given.DefaultLsn, slots, [], new(1)), Status(view));
         Assert.Equal(
-            StatusRecord.Write(Given.DefaultLsn, [new("cdc", OldLsn), new("backup", OldLsn)], [], new(1)),
+            StatusRecord.Write(Given.DefaultLsn, slots, [], new(1), primary: Given.PrimaryAddress),
+            Status(view)
+        );
+        Assert.Equal(
+            StatusRecord.Write(
+                Given.DefaultLsn,
+                [new("cdc", OldLsn), new("backup", OldLsn)],
+                [],
+                new(1),
+                primary: Given.PrimaryAddress
+            ),
             Status(
                 WithPermanentSlots(Given.Primary())
                     .WithSettings(s => s with { MemberSlotsTtl = TimeSpan.Zero })

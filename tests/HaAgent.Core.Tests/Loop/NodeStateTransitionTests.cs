@@ -102,16 +102,20 @@ public class NodeStateTransitionTests
         );
 
     [Theory]
-    [InlineData(5, true)]
-    [InlineData(27, true)]
-    [InlineData(29, false)]
-    [InlineData(40, false)]
-    public void DetectsEarlyExpiry_WhenLeaderWasActiveWithinTtl(int secondsAgo, bool early)
+    [InlineData(LockEndCause.Expired, 1, true)]
+    [InlineData(LockEndCause.Unknown, 1, true)]
+    [InlineData(LockEndCause.Released, 1, false)]
+    [InlineData(LockEndCause.Expired, 0, false)]
+    public void DetectsEarlyExpiry_WhenLeaseHadTimeLeft(LockEndCause cause, int secondsLeft, bool early)
     {
-        var given = Given
-            .Replica()
-            .WithVanishedLock(LockEndCause.Expired)
-            .WithState(s => s.With(new() { LeaderActiveAt = Given.Now - TimeSpan.FromSeconds(secondsAgo) }));
+        var view = Given.Replica().WithVanishedLock(cause).Build();
+        var expiry = Given.Now + TimeSpan.FromSeconds(secondsLeft);
+        var given = Given.From(
+            view with
+            {
+                Dcs = (DcsReading.Available)view.Dcs with { EarliestLeaseExpiry = expiry },
+            }
+        );
         Assert.Equal(early, StateAfter.Readings(given).Dcs.Loss!.ExpiredEarly);
     }
 

@@ -125,20 +125,6 @@ public class ShortGuaranteeTests
         Assert.InRange(node.StatusCache.Latest!.LeaderUntil - node.Time.Now, Seconds(7), Seconds(10));
     }
 
-    [Theory]
-    [InlineData(10, true)]
-    [InlineData(19, false)]
-    public void MeasuresEarlyExpiryAgainstRealExpiry(int secondsAgo, bool isEarly)
-    {
-        var given = Given
-            .Replica()
-            .WithSettings(settings => settings.With(FailoverProfile.Fast.Timing!))
-            .With(view => view with { LeaseTerms = Terms })
-            .WithVanishedLock(LockEndCause.Expired)
-            .WithState(state => state.With(new() { LeaderActiveAt = Given.Now - Seconds(secondsAgo) }));
-        Assert.Equal(isEarly, StateAfter.Readings(given).Dcs.Loss!.ExpiredEarly);
-    }
-
     private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 
     private static VirtualNode Start(string config, LeaseTerms? terms = null)

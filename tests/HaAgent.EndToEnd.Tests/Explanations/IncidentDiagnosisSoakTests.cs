@@ -194,7 +194,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = () => Cluster.WaitForLeaderAsync(LongTimeout, otherThan: leader),
                 },
             (leader, _) =>
-                new("the primary runs without agent and guard", "why", "previous primary: still sends WAL")
+                new("the primary runs without agent and guard", "why", "previous primary: still accepts writes")
                 {
                     Inject = async () =>
                     {

@@ -33,7 +33,7 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await AssertLeaderHasAllRowsAsync(writer);
         Assert.False(wasPromoted, $"A replica was promoted while {oldPrimary.Name} was writable.");
         await AssertNoRowsLostAsync(writer, replicas);
-        Assert.Contains(replicas, replica => replica.HasLogged(LogId.Decided, "still receiving WAL"));
+        Assert.Contains(replicas, replica => replica.FindDecisions("R72").Any());
     }
 
     [Fact]
@@ -60,6 +60,33 @@ public class UnfencedPrimaryTests : DataLossTestBase
 
         oldPrimary.KillPostgres();
         Assert.Same(healthy, await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary));
+    }
+
+    [Fact]
+    public async Task RefusesManualFailover_UntilTheIdlePrimaryHasStopped()
+    {
+        var oldPrimary = await StartAsync(TwoNodes);
+        var replica = Cluster.Nodes.Single(node => node != oldPrimary);
+        string[] failover = ["failover", "--candidate", replica.Name, "--force"];
+
+        // The pause leaves the decision to the operator. The restarted agent has never seen the leader.
+        (await Cluster.Ctl.RunAsync(["pause", "--wait"])).EnsureSuccess();
+        await oldPrimary.KillAgentAndGuardAsync();
+        await Cluster.ExpireLeaseAsync(oldPrimary);
+        await replica.KillAgentAsync();
+        replica.Start();
+        await Eventually.HoldsAsync("the agent runs again", LongTimeout, async () =>
+            await replica.GetDecisionReasonAsync() == "PauseReplica"
+        );
+
+        var refused = await Cluster.Ctl.RunAsync(failover);
+        await AssertWritableAsync(oldPrimary.Name);
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("pg_ctl stop", refused.Out, StringComparison.Ordinal);
+
+        await oldPrimary.RunPgCtlAsync("stop", "-m", "fast");
+        (await Cluster.Ctl.RunAsync(failover)).EnsureSuccess();
+        await AssertWritableAsync(replica.Name);
     }
 
     private static async Task<bool> ReportsHungReceiverAsync(TestNode node) =>

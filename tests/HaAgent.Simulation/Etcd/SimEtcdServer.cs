@@ -210,7 +210,12 @@ internal sealed class SimEtcdServer
                 break;
             case LeaseTimeToLiveRequest query:
                 var seconds = (long)(_cluster.GetRemainingLeaseTime(query.ID)?.TotalSeconds ?? -1);
-                Respond(call, GrpcStatus.Ok, new LeaseTimeToLiveResponse { TTL = seconds }, BuildHeader(Revision));
+                Respond(
+                    call,
+                    GrpcStatus.Ok,
+                    new LeaseTimeToLiveResponse { TTL = seconds, GrantedTTL = seconds },
+                    BuildHeader(Revision)
+                );
                 break;
             case AuthenticateRequest login:
                 Propose(call, SimCommandKind.Authenticate, login);

@@ -20,7 +20,6 @@ internal static class DecisionCatalog
             FailoverAfterCrash,
             SwitchoverPollingCandidates,
             HandoverPollingCandidates,
-            LeaseExpiredEarly,
             PollingPeers,
             RequestPollingCandidates
         ),
@@ -91,7 +90,6 @@ internal static class DecisionCatalog
             FailsafeActive,
             FailsafePromiseActive,
             Abstaining,
-            LeaseExpiredEarly,
             LagTooLarge,
             NotSynchronous,
             QuorumNotReached,
@@ -203,12 +201,12 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StartReplica>(StartAsReadOnly, PauseRestartReplica),
         .. Kinds<JobSpec.Stop>(DirectoryIncomplete, BootstrapFailed, HandoverStoppingImmediately),
         .. Kinds<Decision.ClearFailoverRequest>(RequestFromRollback),
-        .. Kinds<Decision.ReleaseLock>(DataBehind, PeerIsPrimary, LockFromRollback),
+        .. Kinds<Decision.ReleaseLock>(DataBehind, PrimaryStillAlive, LockFromRollback),
         .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept, PeerHasMoreWal),
         .. Kinds<Decision.WriteConfig>(ReplacingRolledBackConfig),
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
         .. Kinds<Decision.Fence>(PromotionStalled),
-        .. Kinds<Decision.Wait>(PromotionKeepsFailing),
+        .. Kinds<Decision.Wait>(PromotionKeepsFailing, LeaseExpiredEarly),
     ];
 
     /// <summary>
@@ -269,8 +267,11 @@ internal static class DecisionCatalog
             PeerHasMoreWal,
             BehindLeaderOptime,
             SyncStateUnproven,
+            PeerIsPrimary,
+            PrimaryMayBeRunning,
             StillReceivingWal
         ),
+        .. Kinds<Decision.Wait>(PrimaryMayBeRunning),
         .. Kinds<Decision.Wait>(WriteGatePollingMembers, NewerTimelineKnown, PeerIsPrimary, ReclaimingLock),
         .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
         .. Kinds<Decision.ReleaseLock>(PromotionKeepsFailing),

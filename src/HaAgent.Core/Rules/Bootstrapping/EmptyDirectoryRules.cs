@@ -74,7 +74,9 @@ internal static class EmptyDirectoryRules
     }
 
     private static Decision? WaitForReclaim(NodeView view) =>
-        view.Cluster is { Leader: null, Initialize: null } ? LockReclaim.WaitForPrimary(view) : null;
+        view.Cluster is { Leader: null, Initialize: null } && LockReclaim.GetDeadline(view) is { } until
+            ? new Wait(new Reason(ReasonId.WaitingForReclaim, new Facts { Remaining = until - view.At }), until)
+            : null;
 
     private static Decision? TryToBootstrap(NodeView view)
     {

@@ -39,6 +39,11 @@ internal static class EarlyTakeoverRules
             return null;
         }
 
+        if (OtherWriters.FindObstacle(view, WriterCheck.EarlyTakeover, cluster.LeaderName) is not null)
+        {
+            return null;
+        }
+
         var facts = new Facts { Node = cluster.LeaderName };
         if (view.Settings.EarlyTakeover != EarlyTakeoverMode.On)
         {

@@ -11,7 +11,6 @@ internal static class CandidateRanking
     public enum RankingVerdict
     {
         Healthiest,
-        AnotherIsPrimary,
         AnotherIsAhead,
 
         /// <summary>
@@ -75,14 +74,9 @@ internal static class CandidateRanking
         var isSelfDiverged = isOnAbandonedBranch(self, position.Timeline, position.Lsn);
         foreach (var reading in readings)
         {
-            if (reading.Response is not PeerResponse.Answered peer)
+            if (reading.Response is not PeerResponse.Answered { InRecovery: true } peer)
             {
                 continue;
-            }
-
-            if (!peer.InRecovery)
-            {
-                return new RankingResult(RankingVerdict.AnotherIsPrimary, reading.Name, peer.Position);
             }
 
             if (peer.Tags.NoFailover || peer.WatchdogFailed)

@@ -138,21 +138,28 @@ internal static class Candidates
     public static bool HaveAllBeenPolled(NodeView view, Instant since)
     {
         var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
-
-        // A leader that has released the lock is alive. A poll from before the release may wait for another member.
-        var hasFormerLeaderTimedOut =
-            view.State.Peers.PollingSince is { } pollStart
-            && view.At >= pollStart + GetFormerLeaderTimeout(view)
-            && (pollStart >= since || view.State.Dcs.Loss is not { Cause: LockEndCause.Released });
         var members = GetElectable(view);
         return view.Postgres.Sql is SqlReading.Answered sql
             && sql.QueriedAt >= since
             && AreFresh(
                 view,
-                hasFormerLeaderTimedOut ? members.RemoveAll(peer => peer.Name == formerLeader) : members,
+                HasFormerLeaderTimedOut(view) ? members.RemoveAll(peer => peer.Name == formerLeader) : members,
                 since
             );
     }
+
+    /// <summary>Returns whether the poll in progress has waited long enough for the previous leader.</summary>
+    /// <remarks>A poll from before the loss of the leader has not queried that leader's server.</remarks>
+    public static bool HasFormerLeaderTimedOut(NodeView view) =>
+        view.State.Peers.PollingSince is { } pollStart
+        && pollStart >= (view.State.Dcs.Loss?.At ?? default)
+        && view.At >= pollStart + GetFormerLeaderTimeout(view);
+
+    /// <summary>Returns the decision to poll the other candidates, or to wait for the poll in progress.</summary>
+    public static Decision PollOthers(NodeView view) =>
+        view.State.Peers.PollingSince is null
+            ? new Decision.PollPeers(GetOthers(view), PollTimeout, ReasonId.PollingPeers)
+            : new Decision.Wait(ReasonId.WaitingForPeers, GetNextCheckTime(view));
 
     /// <summary>
     /// Returns whether the leader is so new that the other members may still be restarting, connecting to it, or
@@ -217,12 +224,6 @@ internal static class Candidates
     /// <summary>Returns whether a peer's response must be considered in the election.</summary>
     public static bool IsRelevant(NodeView view, PeerReading reading)
     {
-        // A primary always counts, because electing another one would cause a split brain.
-        if (reading.Response is PeerResponse.Answered { InRecovery: false })
-        {
-            return true;
-        }
-
         // An asynchronous standby cannot be elected. The previous leader of a synchronous cluster may have more WAL
         // than its standbys, but that WAL contains no acknowledged commit.
         if (SyncElection.MayLackCommits(view, reading.Name) || SyncElection.IsFormerSyncLeader(view, reading))

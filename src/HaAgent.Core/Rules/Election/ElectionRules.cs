@@ -32,20 +32,11 @@ internal static class ElectionRules
         {
             FindAllReasons = Eligibility.FindDataObstacles,
         },
-        new(
-            "R55",
-            "Delay the requested candidate while the previous leader may still be running as primary.",
-            DelayRequestedCandidate
-        ),
+        new("R55", "Delay the requested candidate while another server may accept writes.", DelayRequestedCandidate),
         new(
             "R58",
             "Try to acquire the leader lock if this node is the requested candidate.",
             AcquireAsRequestedCandidate
-        ),
-        new(
-            "R60",
-            "Poll the previous leader first if its lease expired earlier than expected.",
-            PollLeaderAfterEarlyExpiry
         ),
         Rule.Automatic(
             "Y20",
@@ -66,12 +57,7 @@ internal static class ElectionRules
             AcquireAfterStandbySwitchover
         ),
         new("R70", "Collect the WAL positions of the other candidates.", CollectPeerPositions),
-        new("R71", "After a rollback of the DCS, give the primary one ttl to reclaim the lock.", WaitForReclaim),
-        new(
-            "R72",
-            "Wait while the previous leader's server still runs as primary or sends WAL.",
-            WaitIfPreviousPrimaryRuns
-        ),
+        new("R72", "Wait while another server may accept writes.", WaitForOtherWriters),
         new(
             "R73",
             "If this node lacks WAL of a leader that released the lock, wait up to one ttl for unreachable candidates.",
@@ -85,7 +71,7 @@ internal static class ElectionRules
         ),
         new(
             "R80",
-            "Yield to a running primary, or to a candidate with more WAL, a preferred site or a higher priority.",
+            "Yield to a candidate with more WAL, a preferred site or a higher priority.",
             YieldToBetterCandidate
         ),
         new(
@@ -108,11 +94,7 @@ internal static class ElectionRules
             "Briefly yield to an equal candidate that has much less WAL left to replay.",
             YieldToCandidateWithLessReplay
         ),
-        new(
-            "R90",
-            "Try to acquire the leader lock unless another member is running as primary.",
-            AcquireAsBestCandidate
-        ),
+        new("R90", "Try to acquire the leader lock.", AcquireAsBestCandidate),
     ];
 
     private static Decision? WaitIfPaused(NodeView view) =>
@@ -142,12 +124,7 @@ internal static class ElectionRules
 
     // A request overrides the comparison of WAL positions, but not the protections against a second primary.
     private static Decision? DelayRequestedCandidate(NodeView view) =>
-        MaySkipElection(view)
-            ? PollLeaderAfterEarlyExpiry(view)
-                ?? WaitForReclaim(view)
-                ?? PollReportedPrimaries(view)
-                ?? PollVoters(view)
-            : null;
+        MaySkipElection(view) ? WaitForOtherWriters(view) ?? PollVoters(view) : null;
 
     /// <summary>
     /// A manual failover needs no votes. But without them it counts as forced, and the old primary is not rewound.
@@ -155,53 +132,8 @@ internal static class ElectionRules
     private static Decision? PollVoters(NodeView view) =>
         SyncElection.CountMissingVotes(view) > 0 ? CollectPeerPositions(view) : null;
 
-    /// <summary>
-    /// Polls each member again whose last response showed a primary. Otherwise that response would expire, and this
-    /// node would acquire the lock while that primary is still running.
-    /// </summary>
-    private static Decision? PollReportedPrimaries(NodeView view)
-    {
-        var primaries = Candidates
-            .GetOthers(view)
-            .RemoveAll(peer =>
-                Candidates.GetReading(view, peer.Name)?.Response is not PeerResponse.Answered { InRecovery: false }
-            );
-        return primaries.IsEmpty
-            ? null
-            : Candidates.PollIfStale(view, primaries, since: default, ReasonId.PollingPeers);
-    }
-
     private static Decision? AcquireAsRequestedCandidate(NodeView view) =>
-        MaySkipElection(view) ? AcquireUnlessPrimaryRuns(view, ReasonId.AcquiringAsRequestedCandidate) : null;
-
-    private static Decision? PollLeaderAfterEarlyExpiry(NodeView view)
-    {
-        // If the DCS dropped the lease before its TTL had elapsed, the previous leader may not have fenced itself yet.
-        if (
-            view.State.Dcs.Loss is not { ExpiredEarly: true } loss
-            || Candidates.GetReading(view, loss.Leader) is not null
-        )
-        {
-            return null;
-        }
-
-        if (view.State.Dcs.LastWithLeader?.FindMember(loss.Leader) is not { ApiUrl: { } url })
-        {
-            return null;
-        }
-
-        var reason = new Reason(
-            ReasonId.LeaseExpiredEarly,
-            new Facts { Node = loss.Leader, LocalLsn = view.Position() }
-        );
-        if (view.State.Peers.PollingSince is null)
-        {
-            return new PollPeers([new PeerAddress(loss.Leader, url)], view.Settings.RetryTimeout, reason);
-        }
-
-        var deadline = loss.At + view.Settings.RetryTimeout;
-        return view.At < deadline ? new Wait(reason, deadline) : null;
-    }
+        MaySkipElection(view) ? Acquire(view, ReasonId.AcquiringAsRequestedCandidate) : null;
 
     private static Decision? WaitWhileWalArrives(NodeView view)
     {
@@ -237,38 +169,30 @@ internal static class ElectionRules
     internal static Decision? CollectPeerPositions(NodeView view)
     {
         // Positions reported before the leader was lost are stale: the peers were still receiving WAL.
-        if (Candidates.HaveAllBeenPolled(view, view.State.Dcs.Loss?.At ?? default))
+        return Candidates.HaveAllBeenPolled(view, view.State.Dcs.Loss?.At ?? default)
+            ? null
+            : Candidates.PollOthers(view);
+    }
+
+    internal static Decision? WaitForOtherWriters(NodeView view) =>
+        OtherWriters.FindObstacle(view, GetWriterCheck(view)) switch
         {
-            return null;
-        }
+            null => null,
+            { Evidence: WriterEvidence.NotPolled } => Candidates.PollOthers(view),
+            var other => new Wait(
+                other.ToReason(view.At),
+                Instant.Min(other.Until ?? Instant.Never, GetRecheckTime(view))
+            ),
+        };
 
-        return view.State.Peers.PollingSince is null
-            ? new PollPeers(Candidates.GetOthers(view), Candidates.PollTimeout, ReasonId.PollingPeers)
-            : new Wait(ReasonId.WaitingForPeers, Candidates.GetNextCheckTime(view));
-    }
-
-    internal static Decision? WaitForReclaim(NodeView view)
-    {
-        // The wait gives the last leader time to reclaim the lock. If this node was that leader, skip the wait once
-        // every other member has reported that it is not a primary.
-        var areAllNonPrimary = Candidates.GetOthers(view).All(peer => IsKnownNotToBePrimary(view, peer.Name));
-        if (view.State.Dcs.Rollback is { WasLeader: true } && areAllNonPrimary)
+    internal static WriterCheck GetWriterCheck(NodeView view) =>
+        view switch
         {
-            return null;
-        }
-
-        return LockReclaim.WaitForPrimary(view);
-    }
-
-    internal static Decision? WaitIfPreviousPrimaryRuns(NodeView view)
-    {
-        var response = Candidates.GetReading(view, view.State.Dcs.Loss?.Leader ?? NodeName.None)?.Response;
-        var isServerQueryPending =
-            response is PeerResponse.Unreachable { Failure: PeerFailure.Refused, Server: null }
-            && view.State.Peers.PollingSince is not null;
-        var obstacle = isServerQueryPending ? ReasonId.WaitingForPeers : OtherWriters.CheckIncomingWal(view);
-        return obstacle is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
-    }
+            { Settings.Standby: not null } => WriterCheck.StandbyLeader,
+            _ when Eligibility.IsManualFailoverCandidate(view) => WriterCheck.ManualFailover,
+            { State.Dcs.Loss.Cause: LockEndCause.Released } when MaySkipElection(view) => WriterCheck.Switchover,
+            _ => WriterCheck.Election,
+        };
 
     private static Decision? WaitForCandidateWithAllWal(NodeView view)
     {
@@ -414,18 +338,7 @@ internal static class ElectionRules
         return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
     }
 
-    private static Decision? AcquireAsBestCandidate(NodeView view) =>
-        AcquireUnlessPrimaryRuns(view, ReasonId.AcquiringAsBestCandidate);
-
-    private static Decision AcquireUnlessPrimaryRuns(NodeView view, ReasonId reasonId)
-    {
-        if (view.Settings.Standby is null && OtherWriters.CheckOtherPrimaries(view) is { } objection)
-        {
-            return new Wait(objection, GetRecheckTime(view));
-        }
-
-        return Acquire(view, reasonId);
-    }
+    private static Decision? AcquireAsBestCandidate(NodeView view) => Acquire(view, ReasonId.AcquiringAsBestCandidate);
 
     private static AcquireLock Acquire(NodeView view, ReasonId reasonId) =>
         new(new Reason(reasonId, new Facts { LocalLsn = view.Position() })) { Origin = GetLockOrigin(view, reasonId) };
@@ -537,7 +450,6 @@ internal static class ElectionRules
     private static ReasonId ToReasonId(CandidateRanking.RankingVerdict verdict) =>
         verdict switch
         {
-            CandidateRanking.RankingVerdict.AnotherIsPrimary => ReasonId.PrimaryStillAlive,
             CandidateRanking.RankingVerdict.AnotherIsReplaying => ReasonId.ReplayPaused,
             CandidateRanking.RankingVerdict.AnotherHasPriority => ReasonId.PeerHasHigherPriority,
             CandidateRanking.RankingVerdict.AnotherIsInSite => ReasonId.PeerIsInPreferredSite,
@@ -597,11 +509,6 @@ internal static class ElectionRules
     /// acquire the lock.
     /// </summary>
     private static Instant GetRecheckTime(NodeView view) => view.At + Candidates.MaxResponseAge;
-
-    private static bool IsKnownNotToBePrimary(NodeView view, NodeName peer) =>
-        Candidates.GetReading(view, peer)?.Response
-            is PeerResponse.Answered { InRecovery: true }
-                or PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
 
     private static bool HasReportedPosition(NodeView view, NodeName peer) =>
         Candidates.GetReading(view, peer)?.Response is PeerResponse.Answered { Position.IsKnown: true };

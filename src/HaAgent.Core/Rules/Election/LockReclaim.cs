@@ -1,6 +1,4 @@
-using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
-using HaAgent.Core.Reasons;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;
@@ -19,23 +17,10 @@ internal static class LockReclaim
         return mayStillReclaim && view.IsRunning() && isLatestLeader;
     }
 
-    /// <summary>
-    /// Keeps a candidate from acquiring the leader lock for one <c>ttl</c> after a DCS rollback. The DCS has lost the
-    /// primary's lease, but the primary might still rely on that lease for up to one <c>ttl</c>.
-    /// </summary>
-    /// <returns>
-    /// The decision to wait, or null if there was no rollback or it was noticed at least one <c>ttl</c> ago.
-    /// </returns>
-    public static Decision.Wait? WaitForPrimary(NodeView view)
-    {
-        if (view.State.Dcs.Rollback?.NoticedAt + view.Settings.Ttl is not { } until || view.At >= until)
-        {
-            return null;
-        }
-
-        var reason = new Reason(ReasonId.WaitingForReclaim, new Facts { Remaining = until - view.At });
-        return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.MaxResponseAge));
-    }
+    /// <summary>Returns until when the primary might rely on a lease that the DCS has lost in a rollback.</summary>
+    /// <returns>Null if there was no rollback, or if it was noticed at least one <c>ttl</c> ago.</returns>
+    public static Instant? GetDeadline(NodeView view) =>
+        view.State.Dcs.Rollback?.NoticedAt + view.Settings.Ttl is { } until && view.At < until ? until : null;
 
     /// <summary>Returns whether the member in the leader key might have been promoted later than this server.</summary>
     private static bool MightHaveSuccessor(NodeView view)

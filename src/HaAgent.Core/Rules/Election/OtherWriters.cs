@@ -1,14 +1,17 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Node;
-using HaAgent.Core.Reasons;
-using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Election;
-using HaAgent.Core.State.Lease;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using static HaAgent.Core.Rules.Election.WriterEvidence;
 
 namespace HaAgent.Core.Rules.Election;
 
-/// <summary>Checks whether the server of another member may accept writes.</summary>
+/// <summary>
+/// Answers whether the server of another member may accept writes. Every election, promotion, start as primary and
+/// automatic repair asks here.
+/// </summary>
+/// <remarks>See docs/adr/0095-other-writers.md.</remarks>
 internal static class OtherWriters
 {
     /// <summary>
@@ -17,94 +20,220 @@ internal static class OtherWriters
     /// </summary>
     private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Checks that no other member is a primary. A member's poll response takes precedence over its member key.
-    /// </summary>
-    /// <param name="deposed">A member to ignore, because it can acknowledge no commit after the promotion.</param>
-    public static Reason? CheckOtherPrimaries(NodeView view, NodeName deposed = default)
+    private static readonly ServerAddress UnknownPrimary = new(NodeName.None, ConnUrl: null);
+
+    /// <summary>The table of the evidence that each action may override. A pause overrides nothing.</summary>
+    /// <param name="isLeader">Whether the member is the one that a takeover deposes, or a repair copies.</param>
+    public static bool Overrides(WriterCheck check, WriterEvidence evidence, bool isLeader) =>
+        check switch
+        {
+            // The operator can know more about a server that this node neither reaches nor streams from.
+            WriterCheck.ManualFailover => evidence >= OtherReplicaConnected,
+
+            // The leader has seen its server shut down. Its last WAL has only just arrived.
+            WriterCheck.Switchover => evidence >= WalArrives,
+            WriterCheck.Elected => evidence >= WalArrives,
+
+            // The leader may still run, but the promotion ends the replication that its commits wait for.
+            WriterCheck.EarlyTakeover => isLeader || evidence >= WalArrives,
+
+            // With two primaries, it is not yet known whose history will survive.
+            WriterCheck.Repair => isLeader || evidence >= WalArrives,
+
+            // A standby leader accepts no writes, and its WAL comes from another cluster.
+            WriterCheck.StandbyLeader => evidence >= WalArrives,
+            _ => false,
+        };
+
+    /// <summary>Returns the strongest evidence that prevents an action, or null if there is none.</summary>
+    /// <param name="leader">The member that a takeover deposes, or that a repair copies.</param>
+    public static WriterAssessment? FindObstacle(NodeView view, WriterCheck check, NodeName? leader = null) =>
+        Assess(view)
+            .Where(found => !found.CannotWrite && !Overrides(check, found.Evidence, found.Member == leader))
+            .MinBy(found => found.Evidence);
+
+    /// <summary>Assesses every other member that this node knows of, in the order of their names.</summary>
+    public static IEnumerable<WriterAssessment> Assess(NodeView view)
     {
-        var responses = Eligibility.GetFreshResponses(view).ToDictionary(peer => peer.Name, peer => peer.Answer);
-        var fromResponses = responses.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
-        var fromMemberKeys = (view.Cluster?.Members ?? [])
-            .Where(member => MayAcceptWrites(view, member) && !responses.ContainsKey(member.Name))
-            .Select(member => member.Name);
-        var primaries = fromResponses
-            .Concat(fromMemberKeys)
-            .Where(name => name != view.Self && name != deposed)
-            .OrderBy(name => name.Value, StringComparer.Ordinal);
-        return primaries.FirstOrDefault() is { IsNone: false } other
-            ? new Reason(ReasonId.PeerIsPrimary, new Facts { Node = other })
-            : null;
+        var previous = GetPreviousPrimaries(view);
+        var names = (view.Cluster?.Members ?? [])
+            .Select(member => member.Name)
+            .Union(view.State.Peers.Readings.Keys)
+            .Union(previous.Select(server => server.Name))
+            .Where(name => name != view.Self);
+        foreach (var name in names.OrderBy(name => name.Value, StringComparer.Ordinal))
+        {
+            yield return Assess(view, name, previous.FirstOrDefault(server => server.Name == name));
+        }
+
+        // The restored DCS does not show which member was the primary, unless it was this node and the others agree.
+        if (view.IsLeaderless() && LockReclaim.GetDeadline(view) is { } until && !WasOnlyPrimary(view))
+        {
+            yield return new(NodeName.None, DcsRolledBack, until);
+        }
     }
 
-    /// <summary>Checks that the previous primary is not still running without an agent to fence it.</summary>
-    public static Reason? CheckIncomingWal(NodeView view)
+    /// <summary>Returns the servers that a poll queries directly, because their agents may have failed.</summary>
+    public static IEnumerable<ServerAddress> GetServersToPoll(NodeView view) =>
+        GetPreviousPrimaries(view).Where(server => server.ConnUrl is not null);
+
+    /// <summary>
+    /// Returns the last leader and the last primary. They differ if the lock has changed hands without a promotion.
+    /// </summary>
+    private static ImmutableArray<ServerAddress> GetPreviousPrimaries(NodeView view)
     {
-        if (view.Settings.Standby is not null || HasSteppedDown(view))
+        if (view.HasOtherLeader() || view.IsPrimary() || view.Settings.Standby is not null)
+        {
+            return [];
+        }
+
+        var lastLeader = view.State.Dcs.Loss?.Leader;
+        ServerAddress?[] servers =
+        [
+            lastLeader is { } name ? new(name, view.State.Dcs.LastWithLeader?.FindMember(name)?.ConnUrl) : null,
+            view.Cluster?.Status.Primary ?? GuessPrimary(view),
+        ];
+        var known = servers.OfType<ServerAddress>().DefaultIfEmpty(UnknownPrimary);
+        return [.. known.Where(server => server.Name != view.Self).DistinctBy(server => server.Name)];
+    }
+
+    /// <summary>Patroni does not record the primary in <c>/status</c>, so only the upstream server is known.</summary>
+    private static ServerAddress? GuessPrimary(NodeView view)
+    {
+        if (!view.IsReplica() || view.State.Server.AppliedConfiguration?.Follow is not { Remote: null } upstream)
         {
             return null;
         }
 
-        return IsReceivingWal(view) || MayRunAsPrimaryWithoutAgent(view) ? ReasonId.StillReceivingWal : null;
+        var relaysWal = GetAgentResponse(view, upstream.Name) is PeerResponse.Answered { IsStreaming: true };
+        return relaysWal ? UnknownPrimary : new(upstream.Name, upstream.ConnUrl);
     }
 
-    /// <summary>
-    /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
-    /// </summary>
-    /// <remarks>
-    /// A release alone is not sufficient evidence, because a leader key that was deleted by hand also looks like a
-    /// release. The member key of a frozen agent can show a stopped server that has since started.
-    /// </remarks>
-    private static bool HasSteppedDown(NodeView view)
+    private static WriterAssessment Assess(NodeView view, NodeName name, ServerAddress? previousPrimary)
     {
-        if (view.State.Dcs.Loss is not { } loss || MayStreamFromEarlierPrimary(view, loss.Leader))
+        if (GetAgentResponse(view, name) is PeerResponse.Answered answer)
         {
-            return false;
+            return new(name, answer.InRecovery ? InRecovery : AgentReportsPrimary);
         }
 
-        var response = Candidates.GetReading(view, loss.Leader)?.Response;
-        var isDown =
-            view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
-            || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
-        var isStillSendingWal = IsStreamingFrom(view, loss.Leader) && view.State.LastWalChange?.Since > loss.At;
-        return loss.Leader == view.Self
-            || response is PeerResponse.Answered { InRecovery: true }
-            || (loss.Cause == LockEndCause.Released && isDown && !isStillSendingWal);
+        if (GetServerState(view, name) == RemoteServerState.Primary)
+        {
+            return new(name, ServerReportsPrimary);
+        }
+
+        if (view.Cluster?.FindMember(name) is { } member && AssessMemberKey(view, member) is { } published)
+        {
+            return published;
+        }
+
+        return previousPrimary is null
+            ? new(name, HasOutdatedPrimaryResponse(view, name) ? NotPolled : NoLease)
+            : AssessPreviousPrimary(view, previousPrimary);
     }
 
-    /// <summary>Returns whether this replica's WAL may come from another server than the last leader's.</summary>
-    /// <remarks>
-    /// If the last leader released the lock without being promoted, that server may be the previous primary, which is
-    /// still running. An upstream standby relays such WAL only while it streams itself. An upstream that has not
-    /// responded is suspected unless this replica is meant to stream from it.
-    /// </remarks>
-    private static bool MayStreamFromEarlierPrimary(NodeView view, NodeName lastLeader) =>
-        view.State.Server.AppliedConfiguration?.Follow is { } upstream
-        && view.Sql() is { IsStreaming: true }
-        && Candidates.GetReading(view, upstream.Name)?.Response switch
-        {
-            PeerResponse.Answered { InRecovery: true } standby => standby.IsStreaming,
-            _ => upstream.Name != lastLeader && upstream.Name != view.Settings.Tags.ReplicateFrom,
-        };
-
-    private static bool Follows(NodeView view, NodeName upstream) =>
-        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream;
-
-    private static bool IsStreamingFrom(NodeView view, NodeName upstream) =>
-        Follows(view, upstream) && view.Sql() is { IsStreaming: true };
-
-    /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>
     /// <remarks>
     /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. But a
     /// primary that was running when it lost the lock might still accept writes while it is being fenced.
     /// </remarks>
-    private static bool MayAcceptWrites(NodeView view, Member member)
+    private static WriterAssessment? AssessMemberKey(NodeView view, Member member)
     {
+        if (member.IsActivePrimary)
+        {
+            return new(member.Name, MemberKeyShowsPrimary);
+        }
+
         var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
-        var isBeingFenced = wasRunning && view.At < view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
-        return member.IsActivePrimary
-            || (isBeingFenced && member is { HasPrimaryRole: true, State: PostgresState.Stopping });
+        var fencedAt = view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
+        return wasRunning && view.At < fencedAt && member is { HasPrimaryRole: true, State: PostgresState.Stopping }
+            ? new(member.Name, BeingFenced, fencedAt)
+            : null;
     }
+
+    /// <summary>Assesses a previous primary whose agent has not reported the role of its server.</summary>
+    private static WriterAssessment AssessPreviousPrimary(NodeView view, ServerAddress address)
+    {
+        var name = address.Name;
+        var server = GetServerState(view, name);
+        var isStopped = HasAgentStoppedServer(view, name);
+        var isAgentDown = GetAgentResponse(view, name) is PeerResponse.Unreachable { Failure: PeerFailure.Refused };
+
+        // A host that is up would have closed the replication connections if PostgreSQL had exited.
+        var isHostUp = isAgentDown || server is RemoteServerState.Rejected or RemoteServerState.Stopped;
+
+        // The renewals of a lease are not visible, so the last one may have been just before the lease ended. A running
+        // agent that does not know of that end would start its server again.
+        var leaseEnd = view.State.Dcs.Loss is { ExpiredEarly: true } loss ? loss.At + view.Settings.Ttl : view.At;
+        var staysStopped = isAgentDown && server == RemoteServerState.Stopped;
+        var evidence = server switch
+        {
+            RemoteServerState.Standby => InRecovery,
+            _ when !isStopped && IsReceivingWal(view) => WalArrives,
+            null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
+            _ when isStopped => Stopped,
+            _ when isHostUp && IsThisReplicaConnected(view, name, server) => ThisReplicaConnected,
+            _ when view.At < leaseEnd && !staysStopped => LeaseEndedEarly,
+            _ when isHostUp && IsOtherReplicaConnected(view, name, server) => OtherReplicaConnected,
+            RemoteServerState.Stopped => Stopped,
+            _ => view.IsPaused() && view.IsLeaderless() ? NotFencedInPause : NoLease,
+        };
+        return new(name, evidence, evidence == LeaseEndedEarly ? leaseEnd : null);
+    }
+
+    private static PeerResponse? GetAgentResponse(NodeView view, NodeName name) =>
+        Candidates.IsFresh(view, name, since: default) ? Candidates.GetReading(view, name)?.Response : null;
+
+    private static RemoteServerState? GetServerState(NodeView view, NodeName name)
+    {
+        if (view.State.Peers.Servers.GetValueOrDefault(name) is not { } reading)
+        {
+            return null;
+        }
+
+        // A primary counts until the poll in progress has asked it again.
+        var isBeingRepeated = view.IsLeaderless() && view.State.Peers.PollingSince is not null;
+        var isFresh = view.At < reading.PolledAt + Candidates.PollTimeout + Candidates.MaxResponseAge;
+        return isFresh || (isBeingRepeated && reading.State == RemoteServerState.Primary) ? reading.State : null;
+    }
+
+    private static bool HasOutdatedPrimaryResponse(NodeView view, NodeName name) =>
+        Candidates.GetReading(view, name)?.Response is PeerResponse.Answered { InRecovery: false }
+        && view.IsLeaderless()
+        && Candidates.IsOtherCandidate(view, name);
+
+    /// <summary>A lost host never responds, so only a host that is known to be up gets the whole timeout.</summary>
+    private static bool MustAwaitQuery(NodeView view, NodeName name, bool isAgentDown) =>
+        isAgentDown || HasOutdatedPrimaryResponse(view, name) || !Candidates.HasFormerLeaderTimedOut(view);
+
+    /// <summary>Returns whether a member knows that it has no lock, and has stopped its server.</summary>
+    /// <remarks>
+    /// A release alone is not sufficient evidence, because a leader key that was deleted by hand also looks like a
+    /// release. The member key of a frozen agent can show a stopped server that has since started.
+    /// </remarks>
+    private static bool HasAgentStoppedServer(NodeView view, NodeName name)
+    {
+        var loss = view.State.Dcs.Loss;
+        var hasReleased = loss is { Cause: LockEndCause.Released } && loss.Leader == name;
+        var isConfirmed =
+            GetAgentResponse(view, name) is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition }
+            && GetServerState(view, name) == RemoteServerState.Stopped;
+        var isStillSendingWal = IsStreamingFrom(view, name) && view.State.LastWalChange?.Since > loss?.At;
+        return view.Cluster?.FindMember(name) is { IsRunning: false, IsUnreadable: false }
+            && (hasReleased || isConfirmed)
+            && !(isStillSendingWal && IsReceivingWal(view));
+    }
+
+    /// <summary>Returns whether this node led before a rollback of the DCS, and every other agent responds.</summary>
+    private static bool WasOnlyPrimary(NodeView view) =>
+        view.State.Dcs.Rollback is { WasLeader: true }
+        && Candidates.GetOthers(view).All(peer => IsRoleKnown(view, peer.Name));
+
+    /// <summary>An agent that cannot query its server still publishes the last role in its member key.</summary>
+    private static bool IsRoleKnown(NodeView view, NodeName name) =>
+        Candidates.GetReading(view, name)?.Response switch
+        {
+            PeerResponse.Unreachable { Failure: PeerFailure.NoPosition } => view.Cluster?.FindMember(name) is not null,
+            var response => response is PeerResponse.Answered,
+        };
 
     private static bool IsReceivingWal(NodeView view)
     {
@@ -114,64 +243,40 @@ internal static class OtherWriters
             && sql.QueriedAt < lastChange.Since + idleTime;
     }
 
-    /// <summary>
-    /// Returns whether the agent of the last leader is down while its PostgreSQL may still run as primary.
-    /// </summary>
+    private static bool Follows(NodeView view, NodeName upstream) =>
+        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream;
+
+    private static bool IsStreamingFrom(NodeView view, NodeName upstream) =>
+        Follows(view, upstream) && view.Sql() is { IsStreaming: true };
+
     /// <remarks>
-    /// The server's own response decides. Without one, the replication connections are the evidence: a refused
-    /// connection to the agent shows that the host is up, and that host would have closed them if PostgreSQL had
-    /// exited. A hung WAL receiver would not notice that, so it shows nothing either way.
+    /// A firewall or a proxy can refuse new connections to a server that still runs. But only a working WAL receiver
+    /// contradicts such a refusal, because one that hangs would miss the exit of the server.
     /// </remarks>
-    private static bool MayRunAsPrimaryWithoutAgent(NodeView view)
+    private static bool IsThisReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server) =>
+        IsStreamingFrom(view, upstream) && !(server == RemoteServerState.Stopped && view.State.WriteHealth.HasFault);
+
+    /// <inheritdoc cref="IsThisReplicaConnected"/>
+    private static bool IsOtherReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server)
     {
-        if (
-            view.State.Dcs.Loss is not { Leader: var leader }
-            || Candidates.GetReading(view, leader)?.Response
-                is not PeerResponse.Unreachable { Failure: PeerFailure.Refused } response
-        )
-        {
-            return false;
-        }
-
-        var wasPrimary = view.State.Dcs.LastWithLeader?.LeaderMember is { HasPrimaryRole: true };
-        var isConnected = IsStreamingFrom(view, leader);
-        return response.Server switch
-        {
-            RemoteServerState.Primary => true,
-            RemoteServerState.Standby => false,
-
-            // A firewall or a proxy can refuse new connections to a server that still runs.
-            RemoteServerState.Stopped => wasPrimary && HasWorkingWalReceiver(view, isConnected),
-            _ => wasPrimary && (isConnected || IsPeerConnected()),
-        };
-
-        bool IsPeerConnected() =>
-            GetDirectlyStreamingPeers(view).Any(peer => !(Follows(view, leader) && peer.Answer.IsWalReceiverHung));
+        var streaming = Eligibility
+            .GetFreshResponses(view)
+            .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+        return server == RemoteServerState.Stopped
+            ? streaming.Any(peer => HasWorkingWalReceiver(view, peer.Name, peer.Answer))
+            : streaming.Any(peer => !(Follows(view, upstream) && peer.Answer.IsWalReceiverHung));
     }
 
-    /// <summary>Returns whether a replica streams, and its agent has checked that the WAL receiver runs.</summary>
-    private static bool HasWorkingWalReceiver(NodeView view, bool isConnected) =>
-        (isConnected && !view.State.WriteHealth.HasFault)
-        || GetDirectlyStreamingPeers(view)
-            .Where(peer => !MayBeCutOff(view, peer.Name, peer.Answer.Position))
-            .Any(peer => !peer.Answer.HasWriteFault && view.Cluster?.FindMember(peer.Name) is { RunsHaAgent: true });
-
-    /// <summary>
-    /// Returns whether a replica is behind this node, and has received no WAL since the last position that it published
-    /// under the old leader. A replica that is cut off from the server misses its exit, and still reports streaming.
-    /// </summary>
-    private static bool MayBeCutOff(NodeView view, NodeName replica, Lsn position)
+    /// <remarks>
+    /// Only HaAgent checks its WAL receiver. A replica that is behind this node, and has received no WAL since it last
+    /// published its position, may be cut off. It then misses the exit of the server, and still reports streaming.
+    /// </remarks>
+    private static bool HasWorkingWalReceiver(NodeView view, NodeName replica, PeerResponse.Answered answer)
     {
         var hasAdvanced =
             view.State.Dcs.LastWithLeader?.FindMember(replica) is { Position.IsKnown: true } earlier
-            && position > earlier.Position;
-        return position < view.Position() && !hasAdvanced;
+            && answer.Position > earlier.Position;
+        var mayBeCutOff = answer.Position < view.Position() && !hasAdvanced;
+        return !mayBeCutOff && !answer.HasWriteFault && view.Cluster?.FindMember(replica) is { RunsHaAgent: true };
     }
-
-    private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetDirectlyStreamingPeers(
-        NodeView view
-    ) =>
-        Eligibility
-            .GetFreshResponses(view)
-            .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
 }

@@ -40,10 +40,8 @@ internal static class WriteGate
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
         var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
-            ?? ReleaseLockIfIneligible(
-                view,
-                OtherWriters.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMemberPositions(view, end)
-            );
+            ?? CheckOtherWriters(view)
+            ?? ReleaseLockIfIneligible(view, CheckTimeline(view) ?? CheckMemberPositions(view, end));
         return precedingStep ?? StartAsStandbyIfUnproven(view, end);
     }
 
@@ -68,29 +66,22 @@ internal static class WriteGate
     /// <returns>Null if the server may be promoted; otherwise what to do instead.</returns>
     public static Decision? CheckBeforePromotion(NodeView view)
     {
-        var origin = IsManualFailover(view) ? LockOrigin.ManualFailover : view.State.Leadership.Origin;
-        return origin switch
+        if (IsManualFailover(view))
         {
-            LockOrigin.ManualFailover => PollMembers(view, since: default)
-                ?? ReleaseLockIfIneligible(view, OtherWriters.CheckOtherPrimaries(view)),
+            return PollMembers(view, since: default) ?? CheckOtherWriters(view);
+        }
 
-            // The previous leader may still run, but the promotion ends the replication that its commits wait for.
-            LockOrigin.EarlyTakeover when EarlyTakeoverPolicy.IsRequiredStandby(view) => ReleaseLockIfIneligible(
-                view,
-                Eligibility.CheckData(view)
-                    ?? OtherWriters.CheckOtherPrimaries(view, deposed: view.Cluster!.Sync.Leader)
-            ),
-            LockOrigin.Inherited or LockOrigin.EarlyTakeover => ReleaseLockIfIneligible(
-                view,
-                Eligibility.CheckData(view) ?? CheckDcsRollback(view)
-            )
-                ?? PollMembers(view, since: default)
-                ?? ReleaseLockIfIneligible(view, OtherWriters.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
-
+        if (GetWriterCheck(view) != WriterCheck.Election)
+        {
             // The election or the previous leader has just compared this node with the other members, so no further
             // poll is needed.
-            _ => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? OtherWriters.CheckOtherPrimaries(view)),
-        };
+            return ReleaseLockIfIneligible(view, Eligibility.CheckData(view)) ?? CheckOtherWriters(view);
+        }
+
+        return ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
+            ?? PollMembers(view, since: default)
+            ?? CheckOtherWriters(view)
+            ?? ReleaseLockIfIneligible(view, CheckUnelectedReplica(view));
     }
 
     /// <summary>Checks that a replica has replayed the WAL with which it was elected.</summary>
@@ -113,6 +104,22 @@ internal static class WriteGate
             new Reason(ReasonId.ReplayingBeforePromotion, facts)
         );
     }
+
+    private static Decision? CheckOtherWriters(NodeView view)
+    {
+        var other = OtherWriters.FindObstacle(view, GetWriterCheck(view), leader: view.Cluster?.Sync.Leader);
+        return other is { Evidence: WriterEvidence.NotPolled }
+            ? Candidates.PollOthers(view)
+            : ReleaseLockIfIneligible(view, other?.ToReason(view.At));
+    }
+
+    private static WriterCheck GetWriterCheck(NodeView view) =>
+        view.State.Leadership.Origin switch
+        {
+            LockOrigin.EarlyTakeover when EarlyTakeoverPolicy.IsRequiredStandby(view) => WriterCheck.EarlyTakeover,
+            LockOrigin.Inherited or LockOrigin.EarlyTakeover => ElectionRules.GetWriterCheck(view),
+            _ => WriterCheck.Elected,
+        };
 
     private static Lsn GetReplayTarget(NodeView view, SqlReading.Answered sql)
     {
@@ -159,7 +166,7 @@ internal static class WriteGate
         {
             // The other primary is fenced as soon as its agent sees that this node holds the lock. Give that server
             // time to restart as a replica and join the election.
-            ReasonId.PeerIsPrimary => view.Settings.Ttl,
+            ReasonId.PeerIsPrimary or ReasonId.PrimaryStillAlive => view.Settings.Ttl,
 
             // Do not abstain: nothing is wrong with this node, and the election already waits after a DCS rollback.
             ReasonId.LockFromRollback => TimeSpan.Zero,
@@ -254,8 +261,7 @@ internal static class WriteGate
         }
 
         return Eligibility.CheckTimeline(view.Timeline(), view.Cluster?.ClusterTimeline ?? default)
-            ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), view.Position()))
-            ?? OtherWriters.CheckIncomingWal(view);
+            ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), view.Position()));
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.Rules.Sync;
@@ -247,10 +248,7 @@ internal static class PromotionRules
     /// That can happen during a pause, because a primary that an operator starts by hand is then not fenced.
     /// </remarks>
     private static bool IsAnotherMemberPrimary(NodeView view) =>
-        view.Cluster is { } cluster
-        && cluster.Members.Any(member =>
-            member.Name != view.Self && member is { IsRunning: true, HasPrimaryRole: true }
-        );
+        OtherWriters.FindObstacle(view, WriterCheck.Elected) is not null;
 
     private static bool HasNewRequestForAnotherMember(NodeView view, DcsVersion versionAtStart)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
@@ -34,6 +35,11 @@ internal static class RepairRules
             "W05",
             "Wait for the new leader's first checkpoint before running pg_rewind.",
             WaitForLeaderCheckpoint
+        ),
+        Rule.Automatic(
+            "W08",
+            "Keep the local data while a member other than the leader is a primary.",
+            WaitForSinglePrimary
         ),
         Rule.Automatic(
             "W10",
@@ -128,6 +134,19 @@ internal static class RepairRules
         // pg_rewind would find nothing to do.
         return view.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
             ? new Wait(new Reason(ReasonId.RewindAwaitsCheckpoint, new Facts { Node = leader.Name }))
+            : null;
+    }
+
+    private static Decision? WaitForSinglePrimary(NodeView view)
+    {
+        var wouldChangeData = ShouldRewind(view) || (view.HasDiverged() && IsRepairAllowed(view));
+        if (!wouldChangeData || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        return OtherWriters.FindObstacle(view, WriterCheck.Repair, leader.Name) is { } other
+            ? new Wait(other.ToReason(view.At), view.At + Candidates.MaxResponseAge)
             : null;
     }
 

@@ -57,13 +57,8 @@ internal static class SwitchoverChecks
                 switchover.Leader,
                 switchover.Candidate
             ),
-            OperatorRequest.Failover failover => EvaluateImmediate(
-                view,
-                request,
-                FailoverAction,
-                NodeName.None,
-                failover.Candidate
-            ),
+            OperatorRequest.Failover failover => CheckPreviousPrimary(view, request)
+                ?? EvaluateImmediate(view, request, FailoverAction, NodeName.None, failover.Candidate),
             _ => throw new ArgumentException(
                 $"{request.Request.GetType().Name} is neither a switchover nor a failover.",
                 nameof(request)
@@ -118,6 +113,32 @@ internal static class SwitchoverChecks
     /// </summary>
     private static bool IsAdmittedAndImmediate(RequestView request) =>
         request is { IsAdmitted: true, Request: OperatorRequest.Switchover { At: null } or OperatorRequest.Failover };
+
+    /// <summary>Rejects a failover for which the candidate would wait until the previous primary is stopped.</summary>
+    private static AdmissionResult? CheckPreviousPrimary(NodeView view, RequestView request)
+    {
+        if (!view.IsLeaderless() || OtherWriters.FindObstacle(view, WriterCheck.ManualFailover) is not { } other)
+        {
+            return null;
+        }
+
+        // The operator may have stopped the server since the last poll.
+        var readings = OtherWriters
+            .GetServersToPoll(view)
+            .Select(server => view.State.Peers.Servers.GetValueOrDefault(server.Name));
+        if (!readings.All(reading => reading?.PolledAt >= request.ReceivedAt))
+        {
+            return new AdmissionResult.PollFirst(Candidates.GetOthers(view));
+        }
+
+        var name = other.Member.IsNone ? "the previous primary" : other.Member.Value;
+        return other.IsUnfenced || other.Evidence == WriterEvidence.AgentReportsPrimary
+            ? new AdmissionResult.Rejected(
+                RequestOutcome.PreconditionFailed,
+                $"failover is not possible: {name} still runs as primary or sends WAL; stop PostgreSQL on its host with \"pg_ctl stop -m fast -D DATA_DIRECTORY\", or power that host off"
+            )
+            : null;
+    }
 
     private static AdmissionResult EvaluateImmediate(
         NodeView view,

@@ -15,11 +15,6 @@ public sealed record DcsState
     public LeaderLoss? Loss { get; internal init; }
 
     /// <summary>
-    /// When this node last saw a change in the leader key, the leader's member key or <c>/status</c>.
-    /// </summary>
-    public Instant? LeaderActiveAt { get; internal init; }
-
-    /// <summary>
     /// The time since which the DCS has been continuously available and has contained this node's member key; null if
     /// the DCS is unavailable or lacks that key.
     /// </summary>
@@ -93,7 +88,7 @@ public sealed record DcsState
     internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>
-    internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan leaseExpiry)
+    internal DcsState WithoutLeader(ClusterState cluster, Instant at, Instant? earliestExpiry)
     {
         if (Loss is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
         {
@@ -105,24 +100,11 @@ public sealed record DcsState
             cluster.VanishedLock is { } vanished && vanished.Key.Name == formerLeader
                 ? vanished.Cause
                 : LockEndCause.Unknown;
-        var isEarly =
-            cause == LockEndCause.Expired
-            && formerLeader != self
-            && LeaderActiveAt is { } activeAt
-            && at - activeAt < leaseExpiry - LeaderLoss.ExpiryTolerance;
+        var isEarly = cause != LockEndCause.Released && at < earliestExpiry;
         return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
     }
 
-    internal DcsState WithLeader(ClusterState cluster, Instant at)
-    {
-        var isUnchanged =
-            LastWithLeader is { } before
-            && LeaderActiveAt is not null
-            && before.Leader == cluster.Leader
-            && before.LeaderMember?.KeyVersion == cluster.LeaderMember?.KeyVersion
-            && before.Status.Raw == cluster.Status.Raw;
-        return this with { LastWithLeader = cluster, Loss = null, LeaderActiveAt = isUnchanged ? LeaderActiveAt : at };
-    }
+    internal DcsState WithLeader(ClusterState cluster) => this with { LastWithLeader = cluster, Loss = null };
 
     /// <summary>
     /// Records whether this node's member key is in the DCS, and the short timing state. Called in every iteration of

@@ -10,6 +10,9 @@ public sealed record PeerPollState
     public ImmutableDictionary<NodeName, PeerReading> Readings { get; internal init; } =
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
+    /// <summary>The latest result of each server that was queried directly.</summary>
+    public ImmutableDictionary<NodeName, PeerServerPolled> Servers { get; internal init; } = [];
+
     /// <summary>
     /// The time of the first failed TLS handshake with any member; null if none has failed since a leader was last
     /// seen. A member whose handshake fails is alive but cannot be queried, so the election waits for that member. The
@@ -36,12 +39,14 @@ public sealed record PeerPollState
                 ),
         };
 
-    /// <summary>Discards all readings, because they are too old for the next decision.</summary>
-    internal PeerPollState WithoutReadings() =>
+    internal PeerPollState WithServer(PeerServerPolled server) =>
         this with
         {
-            Readings = ImmutableDictionary<NodeName, PeerReading>.Empty,
+            Servers = Servers.SetItem(server.Name, server),
         };
+
+    /// <summary>Discards all readings, because they are too old for the next decision.</summary>
+    internal PeerPollState WithoutReadings() => this with { Readings = [], Servers = [] };
 
     internal PeerPollState WithLeaderSeen() => this with { TlsFailedSince = null };
 }

@@ -78,14 +78,7 @@ public abstract record PeerResponse
     }
 
     /// <summary>The member gave no usable response.</summary>
-    public sealed record Unreachable(PeerFailure Failure) : PeerResponse
-    {
-        /// <summary>
-        /// What the member's PostgreSQL itself has reported. Only the server of a previous leader whose agent is not
-        /// running is asked. Null for other members, and until that query has ended.
-        /// </summary>
-        public RemoteServerState? Server { get; init; }
-    }
+    public sealed record Unreachable(PeerFailure Failure) : PeerResponse;
 }
 
 public enum PeerFailure

@@ -52,6 +52,7 @@ public static class StatusRecord
             Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
             FinalTimeline = record.GetTimeline(FinalTimelineField),
             CurrentSite = record.GetText("current_site"),
+            Primary = ReadPrimary(record.GetField("haagent")),
             Raw = raw,
         };
     }
@@ -70,19 +71,25 @@ public static class StatusRecord
         IEnumerable<string> retainSlots,
         Timeline timeline = default,
         IEnumerable<KeyValuePair<string, Lsn>>? flushed = null,
-        string? site = null
+        string? site = null,
+        ServerAddress? primary = null
     )
     {
         var members = SlotPositionsRecord.ToJson((flushed ?? []).OrderBy(member => member.Key, StringComparer.Ordinal));
+        var extension = new JsonObject
+        {
+            ["timeline"] = timeline.Value,
+            ["flushed"] = members,
+            ["primary"] = primary?.Name.Value,
+            ["conn_url"] = primary?.ConnUrl,
+        };
         var record = new JsonObject
         {
             ["optime"] = optime.Value,
             ["slots"] = JsonText.NonEmpty(SlotPositionsRecord.ToJson(slots)),
             ["retain_slots"] = JsonText.NonEmpty(retainSlots.Order(StringComparer.Ordinal).ToJsonArray()),
             ["current_site"] = site,
-            ["haagent"] = timeline.IsKnown
-                ? new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = members }
-                : null,
+            ["haagent"] = timeline.IsKnown ? extension.WithoutNulls() : null,
         };
         return JsonText.Compact(record.WithoutNulls());
     }
@@ -108,6 +115,9 @@ public static class StatusRecord
         };
         return JsonText.Compact(record.WithoutNulls());
     }
+
+    private static ServerAddress? ReadPrimary(JsonElement extension) =>
+        extension.GetNodeName("primary") is { IsNone: false } name ? new(name, extension.GetText("conn_url")) : null;
 
     private static string? Validate(JsonElement record) =>
         ReadRetainSlots(record).All(IsSlotName)

@@ -262,7 +262,7 @@ internal static class PrimaryAndPauseExamples
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsRequestedCandidate,
             "During a pause, the old leader has released the lock for the requested candidate",
-            Given.Replica().Paused().WithFailoverRequest("a", "b").WithoutLeader()
+            Given.Replica().Paused().WithFailoverRequest("a", "b").WithLeaderLost(LockEndCause.Released)
         ),
         Expect<Decision.Wait>(
             ReasonId.Abstaining,

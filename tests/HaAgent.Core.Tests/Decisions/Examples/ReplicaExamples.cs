@@ -278,17 +278,12 @@ internal static class ReplicaExamples
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsRequestedCandidate,
             "The leader is lost, and a manual failover names this replica",
-            Given.Replica().WithFailoverRequest("", "b").WithLeaderLost()
-        ),
-        Expect<Decision.PollPeers>(
-            ReasonId.LeaseExpiredEarly,
-            "The lease expired early, and the old leader has not been polled", // Invariant S1
-            Given.Replica().WithLeaderLost(early: true)
+            Given.Replica().WithFailoverRequest("", "b").WithLeaderLost().WithUnreachablePeer("a")
         ),
         Expect<Decision.Wait>(
             ReasonId.LeaseExpiredEarly,
-            "The lease expired early, and the poll of the old leader is in progress", // Invariant S1
-            Given.Replica().WithLeaderLost(early: true).WithState(s => s.With(new() { PollingSince = Given.Now }))
+            "The lease was revoked, and the old leader does not respond", // Invariant S1
+            Given.Replica().WithLeaderLost(early: true).WithUnreachablePeer("a").WithAllPeersPolled()
         ),
         Expect<Decision.Wait>(
             ReasonId.LagTooLarge,
@@ -546,8 +541,8 @@ internal static class ReplicaExamples
         ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,
-            "The lease expired early, and the old leader is unreachable",
-            Given.Replica().WithLeaderLost(early: true).WithUnreachablePeer("a").WithPeer("c", DefaultLsn)
+            "The lease expired early, and the old leader is in recovery",
+            Given.Replica().WithLeaderLost(early: true).WithPeer("a", DefaultLsn).WithPeer("c", DefaultLsn)
         ),
     ];
 }

@@ -67,7 +67,7 @@ internal static class WriteGateExamples
             CrashedLeader().WithAllPeersPolled().WithPeer("b", DefaultLsn + 8)
         ),
         Expect<ReleaseLock>(
-            ReasonId.PeerIsPrimary,
+            ReasonId.PrimaryStillAlive,
             "A restored leader key names this node, and b is the primary",
             CrashedLeader()
                 .WithLockOrigin(LockOrigin.Inherited)
@@ -110,7 +110,7 @@ internal static class WriteGateExamples
             ReplicaWithHandWrittenLeaderKey().WithAllPeersPolled().WithSyncStandbys(0, "c")
         ),
         Expect<ReleaseLock>(
-            ReasonId.PeerIsPrimary,
+            ReasonId.PrimaryStillAlive,
             "A manual failover names this node, and a reports that it is primary",
             ReplicaWithHandWrittenLeaderKey()
                 .WithLockOrigin(LockOrigin.ManualFailover)
@@ -224,7 +224,7 @@ internal static class WriteGateExamples
             "The leader's agent is dead, and its PostgreSQL is being queried",
             Candidate()
                 .WithUnreachablePeer("a", PeerFailure.Refused)
-                .WithState(s => s.With(new() { PollingSince = Given.Now }))
+                .WithState(s => s with { Peers = s.Peers with { PollingSince = Given.Now, Servers = [] } })
         ),
         Expect<Wait>(
             ReasonId.StillReceivingWal,
@@ -268,7 +268,7 @@ internal static class WriteGateExamples
             AfterReleaseByStoppedLeader(walChangedAt: Given.Now)
         ),
         Expect<Wait>(
-            ReasonId.StillReceivingWal,
+            ReasonId.PrimaryMayBeRunning,
             "The leader's agent is dead, and another replica still streams from it",
             Candidate()
                 .WithUnreachablePeer("a", PeerFailure.Refused)
@@ -288,6 +288,20 @@ internal static class WriteGateExamples
             ReasonId.WaitingForReclaim,
             "The DCS was wiped, and this node has lost its data directory",
             WithDcsRollback(Given.EmptyDirectory().WithCluster(_ => ClusterState.Empty))
+        ),
+        Expect<Wait>(
+            ReasonId.PeerIsPrimary,
+            "This server has diverged from the leader, and c runs as primary too",
+            Given
+                .Stopped()
+                .WithSettings(s => s with { UsePgRewind = true })
+                .WithState(s => s.With(new() { Rewind = RewindState.Needed }))
+                .WithCluster(c =>
+                    c with
+                    {
+                        Members = c.Members.SetItem(2, Given.CreateMember("c", PostgresRole.Primary)),
+                    }
+                )
         ),
         Expect<ReclaimLock>(
             ReasonId.ReclaimingLock,
@@ -386,7 +400,7 @@ internal static class WriteGateExamples
     private static Given WithWalEnd(Given given, WalPosition? end) =>
         given.WithDirectory(given.Build().Directory()! with { WalEnd = end });
 
-    private static Given WithDcsRollback(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
+    public static Given WithDcsRollback(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
 
     private static Given WithBackupLabel(Given given) =>
         given.WithDirectory(given.Build().Directory()! with { HasBackupLabel = true });
