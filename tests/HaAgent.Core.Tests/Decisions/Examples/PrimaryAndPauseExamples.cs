@@ -4,6 +4,7 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
