@@ -3,7 +3,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>The one cluster of the quick tier, which changes its leader while a client writes through HAProxy.</summary>
+/// <summary>Changes the leader of one cluster twice while a client writes through HAProxy.</summary>
 public class LeaderChangeTests : ClusterTestBase
 {
     [Fact]

@@ -9,7 +9,9 @@ using HaAgent.Model.Values;
 namespace HaAgent.Dcs.Etcd.Locking;
 
 /// <summary>Reads the remaining time of the leader's lease, to distinguish a revocation from an expiry.</summary>
-/// <remarks>A watch shows neither the renewals nor why a key was deleted. etcd API reference, "LeaseTimeToLive".</remarks>
+/// <remarks>
+/// A watch shows neither the renewals nor why a key was deleted. etcd API reference, "LeaseTimeToLive".
+/// </remarks>
 internal sealed class LeaderLeaseObserver(EtcdConnection connection)
 {
     /// <summary>Allows for the different rates of etcd's clock and the local one. etcd rounds the TTL down.</summary>
