@@ -12,8 +12,8 @@ namespace HaAgent.Build.Verbs;
 
 /// <summary>The verbs <c>lint</c> and <c>test</c>, each defined as a graph of steps.</summary>
 /// <remarks>
-/// Tests with real servers fail if the servers are starved of CPU time. So those steps run one at a time, while the
-/// simulation runs beside them at idle priority. The graphs have only two branches, because Bullseye, which executes
+/// Tests with real servers fail if the servers are starved of CPU time. So those steps run one at a time, while long
+/// simulations run beside them at idle priority. The graphs have only two branches, because Bullseye, which executes
 /// them, runs at most one step per core. See docs/adr/0026-test-tiers.md.
 /// </remarks>
 /// <param name="tier">The directory in <c>artifacts/test-results</c>, which gets a subdirectory for each step.</param>
@@ -44,7 +44,8 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(InQuickTier));
         AddTests("end-to-end", after: ["integration"], InQuickTier(Suites.EndToEnd) with { ParallelClusters = null });
 
-        AddTests("simulation", after: ["build"], Suites.SimulationSample with { IdlePriority = true });
+        // At idle priority, the sample would never finish on a machine that is busy with other work.
+        AddTests("simulation", after: ["unit"], Suites.SimulationSample);
         return RunAsync(
             "./build.sh lint             the formatter, the analyzers and the architecture tests",
             "./build.sh test --extended  the other tests of a pull request: Consul, more clusters, every scenario",
