@@ -239,19 +239,12 @@ public sealed partial record NodeState
                 };
 
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
-                var handedOverTo =
-                    directory.State == ControlState.ShutDown
-                    && Procedure is Switchover { Step: SwitchoverStep.Released } switchover
-                        ? switchover.OnlyCandidate
-                        : Divergence.HandedOverTo;
-
                 // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
                 // timeline that the agent last saw if that one is higher.
                 return this with
                 {
                     Divergence = Divergence.WithPrimaryTimeline(
-                        Timeline.Max(Divergence.LastPrimaryTimeline, directory.Checkpoint.Timeline),
-                        handedOverTo
+                        Timeline.Max(Divergence.LastPrimaryTimeline, directory.Checkpoint.Timeline)
                     ),
                 };
 

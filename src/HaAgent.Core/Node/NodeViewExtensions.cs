@@ -265,7 +265,7 @@ internal static class NodeViewExtensions
     /// Returns the server that this replica should stream from, or null if the replica should not stream.
     /// </summary>
     public static Upstream? GetUpstream(this NodeView view) =>
-        view.ChooseUpstream() is { } upstream ? upstream with { MayHaveDiverged = view.MayConfirmMissingWal() } : null;
+        view.ChooseUpstream() is { } upstream ? HistoryProof.ApplyTo(view, upstream) : null;
 
     /// <remarks>
     /// After a collision of timeline IDs the replica must not stream, because the leader's WAL would overwrite the
@@ -296,32 +296,6 @@ internal static class NodeViewExtensions
 
         // Streaming begins at the start of a segment, so damaged WAL of the leader would overwrite intact local WAL.
         return view.GetCatchUpSource(cluster) ?? (view.IsLeaderStillReplaying() ? null : view.GetLeaderUpstream());
-    }
-
-    /// <summary>Returns whether this server could confirm synchronous commits that it has never received.</summary>
-    /// <remarks>
-    /// A standby that connects reports the end of its own WAL as flushed, without a timeline. If it has diverged, the
-    /// primary takes that as the confirmation of all commits up to the same LSN on the new timeline.
-    /// </remarks>
-    public static bool MayConfirmMissingWal(this NodeView view)
-    {
-        if (!view.Settings.Sync.IsOn || view.Settings.Standby is not null)
-        {
-            return false;
-        }
-
-        var divergence = view.State.Divergence;
-        var isCompared =
-            divergence.CompatibleWith.Leader == view.LeaderName()
-            && divergence.CompatibleWith.Number > divergence.LastPrimaryTimeline;
-        var hasLeaderAllWal = !divergence.HandedOverTo.IsNone && divergence.HandedOverTo == view.LeaderName();
-        var isUncheckedFormerPrimary =
-            divergence is { MayHaveUnreplicatedWal: true, State: not RewindState.Done }
-            && !hasLeaderAllWal
-            && !isCompared;
-        return view.HasDiverged()
-            || isUncheckedFormerPrimary
-            || view.IsPastSwitchPoint(view.State.Data.Record.HighestPosition);
     }
 
     /// <summary>Returns whether <c>/history</c> shows that the cluster has left a timeline before a position.</summary>

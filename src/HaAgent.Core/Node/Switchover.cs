@@ -49,9 +49,6 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Procedur
     /// <summary>The members that were streaming from the server when it stopped.</summary>
     public ImmutableArray<NodeName> StreamingMembers { get; internal init; } = [];
 
-    /// <summary>The only member that can confirm the receipt of all WAL; none if there are several.</summary>
-    public NodeName OnlyCandidate => Candidate.IsNone && StreamingMembers is [var only] ? only : Candidate;
-
     /// <summary>Patroni's label for this procedure.</summary>
     public override string Label => "switchover: demote";
 

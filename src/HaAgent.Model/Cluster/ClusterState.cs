@@ -107,6 +107,16 @@ public sealed record ClusterState
     /// <summary>The timeline of the last primary, even if it has not written <c>/history</c>.</summary>
     public Timeline LastPrimaryTimeline => Timeline.Max(ClusterTimeline, Status.Timeline);
 
+    /// <summary>The timeline that the leader writes or has reserved; unknown if it has published neither.</summary>
+    public Timeline LeaderTimeline =>
+        LeaderMember switch
+        {
+            { HasPrimaryRole: true, Timeline.IsKnown: true } leader => leader.Timeline,
+            { HasPrimaryRole: true } => HighestTimeline,
+            _ when Timelines.Reservation?.Member == LeaderName => Timelines.Highest,
+            _ => Timeline.Unknown,
+        };
+
     public NodeName LeaderName => Leader?.Name ?? NodeName.None;
 
     public bool IsUnlocked => Leader is null;

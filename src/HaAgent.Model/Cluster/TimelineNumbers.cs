@@ -38,15 +38,19 @@ public sealed record TimelineNumbers(
     /// </summary>
     public ImmutableSortedSet<Timeline> LeftByForce { get; init; } = [];
 
+    /// <summary>The promotion for which <see cref="Highest"/> was reserved; null if that is unknown.</summary>
+    public TimelineReservation? Reservation { get; init; }
+
     /// <summary>Returns whether WAL after the switch point of this timeline may hold acknowledged commits.</summary>
     public bool WasLeftByForce(Timeline timeline) => LeftByForce.Contains(timeline);
 
     /// <summary>Returns the record with the reservation for a promotion from one timeline to another.</summary>
-    public TimelineNumbers Reserve(Timeline from, Timeline next, bool isForced) =>
+    public TimelineNumbers Reserve(NodeName member, WalPosition from, Timeline next, bool isForced) =>
         this with
         {
             Highest = next,
-            LeftByForce = isForced && from.IsKnown ? LeftByForce.Add(from) : LeftByForce,
+            Reservation = new TimelineReservation(member, from),
+            LeftByForce = isForced && from.Timeline.IsKnown ? LeftByForce.Add(from.Timeline) : LeftByForce,
         };
 
     /// <summary>
@@ -58,4 +62,13 @@ public sealed record TimelineNumbers(
         && Parent == new WalPosition(last.ParentTimeline, last.SwitchPoint)
         // Also compare the leader, because two members might have been promoted at the same LSN.
         && (last.NewLeader is null || last.NewLeader == Leader.Value);
+}
+
+/// <summary>The announcement of a promotion, which lets the standbys compare their WAL before it completes.</summary>
+/// <param name="From">The member has replayed every complete record before this position.</param>
+public sealed record TimelineReservation(NodeName Member, WalPosition From)
+{
+    /// <summary>Returns whether this proves that a member has all complete records before a position.</summary>
+    public bool Includes(NodeName member, WalPosition end) =>
+        member == Member && end.Timeline == From.Timeline && end.Lsn.IsKnown && end.Lsn <= From.Lsn;
 }

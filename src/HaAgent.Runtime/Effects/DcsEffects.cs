@@ -157,11 +157,15 @@ internal sealed class DcsEffects(
     public void ReserveTimeline(NodeView view, Timeline next)
     {
         var stored = view.Cluster!.Timelines; // Not null: a node that holds the lock has read the DCS.
+        var sql = view.Sql()!; // A server counts as a replica only if it has responded.
+
+        // Received WAL that has not been replayed may be damaged.
+        var from = new WalPosition(sql.Timeline, sql.HasReplayedTo(sql.Position) ? sql.Position : sql.Replayed);
         StartWrite("timelines", async () =>
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
             var isForced = view.State.Leadership.Origin == LockOrigin.ForcedFailover;
-            var value = TimelineNumbersRecord.Write(stored.Reserve(view.Timeline(), next, isForced));
+            var value = TimelineNumbersRecord.Write(stored.Reserve(view.Self, from, next, isForced));
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Timelines,
                 value,

@@ -26,7 +26,15 @@ internal static class ConfigurationTask
             return null;
         }
 
-        return EarlyTakeoverPolicy.MustKeepStandbys(view) ? null : GetChange(view, server) ?? GetRepair(view, server);
+        if (EarlyTakeoverPolicy.MustKeepStandbys(view))
+        {
+            return null;
+        }
+
+        // A new probe may prove the standby's history, and is quicker than connecting twice.
+        var change = GetChange(view, server) ?? GetRepair(view, server);
+        var needsProbe = change?.Plan.Follow is { MayHaveDiverged: true } && HistoryProof.IsProbeOutdated(view);
+        return needsProbe ? new HousekeepingTask.ReadWalPosition() : change;
     }
 
     private static HousekeepingTask.ApplyConfiguration? GetChange(NodeView view, ServerProcess.Running server)
@@ -177,7 +185,7 @@ internal static class ConfigurationTask
         var mustDisconnect =
             view.Settings.Tags.NoStream || view.HasTimelineCollision() || applied is { IsTemporary: true };
         var current =
-            mustDisconnect || applied is null ? null : applied with { MayHaveDiverged = view.MayConfirmMissingWal() };
+            mustDisconnect || applied is null ? null : HistoryProof.ApplyTo(view, applied);
         var hasSource = view.HasOtherLeader() || view.IsStandbyLeader() || view.State.CatchUp is not null;
         var wanted = hasSource ? view.GetUpstream() : null;
 

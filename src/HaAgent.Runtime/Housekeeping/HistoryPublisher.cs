@@ -75,6 +75,7 @@ internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
             {
                 // A forced failover can end before its promotion, after which the old primary continues.
                 LeftByForce = stored.LeftByForce.Remove(timeline),
+                Reservation = timeline >= stored.Highest ? stored.Reservation : null,
             }
         );
         return await dcs.WriteAsync(DcsRecord.Timelines, value, stored.Version, deadline, cancellationToken);

@@ -149,11 +149,7 @@ internal sealed class HousekeepingRunner(
                 await RenewSessionAsync(view, task, deadline, cancellationToken);
                 break;
             case HousekeepingTask.WriteStatus status:
-                HandleResult(
-                    task,
-                    await dcs.WriteAsync(DcsRecord.Status, status.Json, expected: null, deadline, cancellationToken)
-                );
-                loop.Node.Apply(new StatusWriteAttempted(view.At));
+                await WriteStatusAsync(view, status, deadline, cancellationToken);
                 break;
             case HousekeepingTask.WriteFailsafe failsafe:
                 await WriteFailsafeAsync(failsafe, deadline, cancellationToken);
@@ -169,6 +165,9 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.ApplyConfiguration apply:
                 await ApplyConfigurationAsync(view, apply, cancellationToken);
+                break;
+            case HousekeepingTask.ReadWalPosition:
+                await ReadWalPositionAsync(task, deadline, cancellationToken);
                 break;
             case HousekeepingTask.ChangeSlots slots:
                 HandleResult(task, await postgres.ChangeSlotsAsync(slots.Changes, cancellationToken));
@@ -198,6 +197,22 @@ internal sealed class HousekeepingRunner(
                 loop.Node.Apply(new ConnectionsOpened(warmUp.RequestVersion));
                 break;
         }
+    }
+
+    private async Task ReadWalPositionAsync(HousekeepingTask task, Instant deadline, CancellationToken cancellationToken)
+    {
+        var previous = postgres.Latest.Sql;
+        await postgres.ProbeAsync(deadline, cancellationToken);
+        if (ReferenceEquals(postgres.Latest.Sql, previous))
+        {
+            RetryAfter(task, RetryDelay);
+        }
+    }
+
+    private async Task WriteStatusAsync(NodeView view, HousekeepingTask.WriteStatus task, Instant deadline, CancellationToken cancellationToken)
+    {
+        HandleResult(task, await dcs.WriteAsync(DcsRecord.Status, task.Json, expected: null, deadline, cancellationToken));
+        loop.Node.Apply(new StatusWriteAttempted(view.At));
     }
 
     private async Task WriteMemberAsync(

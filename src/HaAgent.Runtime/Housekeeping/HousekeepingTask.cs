@@ -51,6 +51,8 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record RefreshNameAtSource(Upstream Source) : HousekeepingTask("name at the source cluster");
 
+    public sealed record ReadWalPosition() : HousekeepingTask("reading the WAL position");
+
     public sealed record WakeRecovery() : HousekeepingTask("reconnecting to the leader");
 
     /// <summary>Resumes paused replay, or else terminates the sessions that block replay.</summary>

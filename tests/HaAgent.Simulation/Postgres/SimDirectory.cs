@@ -95,6 +95,9 @@ internal sealed class SimDirectory
     /// <summary>The server that <c>primary_conninfo</c> points to, or null.</summary>
     public string? UpstreamUrl { get; set; }
 
+    /// <summary>The prefix of the member's name in the <c>application_name</c> of <c>primary_conninfo</c>.</summary>
+    public string NamePrefix { get; set; } = "";
+
     /// <summary><c>primary_slot_name</c>, or null.</summary>
     public string? SlotName { get; set; }
 

@@ -61,6 +61,9 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     /// <summary>Raised when a server sends a commit acknowledgement, even if the client never receives it.</summary>
     public event Action<CommitAck>? CommitAcknowledged;
 
+    /// <summary>Raised when a diverged standby confirms WAL that it has not received.</summary>
+    public event Action<SimPostgresServer>? MissingWalConfirmed;
+
     /// <summary>Raised when pg_rewind starts to copy, with the target and the source.</summary>
     public event Action<SimPostgresServer, SimPostgresServer>? RewindStarted;
 
@@ -111,6 +114,8 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
         LastCommit = ack;
         CommitAcknowledged?.Invoke(ack);
     }
+
+    public void RaiseMissingWalConfirmed(SimPostgresServer standby) => MissingWalConfirmed?.Invoke(standby);
 
     public void RaiseRewindStarted(SimPostgresServer target, SimPostgresServer source) =>
         RewindStarted?.Invoke(target, source);

@@ -31,6 +31,7 @@ internal sealed class SimReplicationStream
     {
         _sender = sender;
         _receiver = receiver;
+        Name = receiver.Receiver.ApplicationName;
         _random = World.CreateRandom($"stream {receiver.Server.Name} {receiver.Pid} {World.Time.Now.Ticks}");
         _lastReplyAt = World.Time.Now;
         _receivedLsn = from;
@@ -44,7 +45,7 @@ internal sealed class SimReplicationStream
     public int Pid { get; }
 
     /// <summary>The standby's <c>application_name</c>.</summary>
-    public string Name => _receiver.Server.Name;
+    public string Name { get; }
     public string ClientAddress => _receiver.Server.Host.Name;
 
     /// <summary>The flush LSN that the standby last reported.</summary>

@@ -41,6 +41,8 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// <summary>The timeline of the walreceiver. Unknown while it is not streaming.</summary>
     public Timeline Timeline => !IsStreaming ? Timeline.Unknown : Directory.Branch!.TimelineId;
 
+    public string ApplicationName => Directory.NamePrefix + Server.Name;
+
     public Lsn LatestEnd { get; private set; }
 
     /// <summary>The simulation time of the last replay.</summary>
@@ -334,6 +336,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
                 CountRefusal(upstreamInstance, branch);
             }
 
+            ConfirmIfDiverged(upstreamInstance, branch);
             RetryLater(refusal);
             return;
         }
@@ -345,6 +348,27 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
         LatestEnd = upstreamInstance.SendLimit;
         Server.RaiseChanged();
         _stream.WakeUp(isUrgent: true);
+    }
+
+    /// <summary>
+    /// A diverged standby can stream from the start of its last segment up to the switch point. Meanwhile it reports
+    /// the end of its own WAL as flushed, which releases the primary's commits up to that LSN.
+    /// </summary>
+    private void ConfirmIfDiverged(SimServerInstance upstream, WalBranch branch)
+    {
+        var source = upstream.Server.Directory;
+        var isPrimary = !upstream.IsInRecovery || source.HasPromoteFile;
+        var canStream =
+            branch.FindForkPoint(Directory.Written, source.Branch!, source.Flushed) is { } fork
+            && fork.Branch == branch
+            && fork.At.Value / SegmentSize == Directory.Written.Value / SegmentSize;
+        var isListed = upstream.SyncRep.Standbys.GetPriority(ApplicationName) > 0;
+        var isNewTimeline = source.HasPromoteFile || source.Branch!.TimelineId > branch.TimelineId;
+        var confirmsMissingWal = canStream && isNewTimeline && Directory.Written > source.Written;
+        if (isPrimary && isListed && confirmsMissingWal)
+        {
+            Server.Environment.RaiseMissingWalConfirmed(Server);
+        }
     }
 
     private void CountRefusal(SimServerInstance upstreamInstance, WalBranch branch)

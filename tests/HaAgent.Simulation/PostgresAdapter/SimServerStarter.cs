@@ -65,12 +65,15 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
         var slot = usesSlot ? new NodeName(server.Name).ToSlotName() : null;
         // Outside synchronous mode, the setting is empty, because the simulated operator never configures it.
         var names = server.Directory.IsSynchronous == false ? "" : server.Directory.SynchronousStandbyNames;
+        var prefix = follow is { MayHaveDiverged: true } ? "unverified/" : "";
         var changed =
             server.Directory.UpstreamUrl != url
+            || server.Directory.NamePrefix != prefix
             || server.Directory.SlotName != slot
             || server.Directory.SynchronousStandbyNames != names;
         server.Directory.SynchronousStandbyNames = names;
         server.Directory.UpstreamUrl = url;
+        server.Directory.NamePrefix = prefix;
         server.Directory.SlotName = slot;
         server.Directory.SkipsRecoveryCommands = false;
         server.Faults.IsPassFileLost = false;

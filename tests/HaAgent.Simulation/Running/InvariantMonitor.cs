@@ -180,6 +180,8 @@ internal sealed class InvariantMonitor
         servers.PromoteIssued += OnPromoteIssued;
         servers.DeadlineMissed += server =>
             _cluster.Violations.Add("deadline", $"{server.Name} is made writable after its deadline");
+        servers.MissingWalConfirmed += standby =>
+            _cluster.Violations.Add("S4", $"{standby.Name} has diverged, and confirms commits that it lacks");
         servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");
         servers.Discarded += (server, _) =>
         {

@@ -424,7 +424,7 @@ internal static class RepairRules
         // divergence. The comparison is also the quickest way for a former primary to become a synchronous standby.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
-            || view.MayConfirmMissingWal()
+            || view.GetUpstream() is { MayHaveDiverged: true }
             || view.Sql() is { InRecovery: true, IsStreaming: false };
     }
 

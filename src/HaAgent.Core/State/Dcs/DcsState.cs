@@ -35,6 +35,9 @@ public sealed record DcsState
     /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
     public Instant? LeaderChangedAt { get; internal init; }
 
+    /// <summary>When this node last saw a timeline ID being reserved; null if it has not.</summary>
+    public Instant? TimelineReservedAt { get; private init; }
+
     /// <summary>When this node last saw <c>/failover</c> change; null if it has not.</summary>
     public Instant? RequestChangedAt { get; internal init; }
 
@@ -79,6 +82,7 @@ public sealed record DcsState
         {
             LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
             LeaderChangedAt = hasNewLeader ? at : LeaderChangedAt,
+            TimelineReservedAt = cluster.Timelines.Highest == previous.Timelines.Highest ? TimelineReservedAt : at,
             RequestChangedAt = cluster.Failover == previous.Failover ? RequestChangedAt : at,
         };
     }

@@ -39,7 +39,7 @@ public sealed record DataEvidence
     private WalPosition? VerifiedEnd { get; init; }
 
     /// <summary>Where the WAL files ended before the server's last start; unknown if they were not read.</summary>
-    private WalPosition EndOfFiles { get; init; }
+    internal WalPosition EndOfFiles { get; private init; }
 
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 

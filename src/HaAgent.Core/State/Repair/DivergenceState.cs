@@ -46,11 +46,6 @@ public sealed record DivergenceState
     public bool MayHaveUnreplicatedWal { get; internal init; }
 
     /// <summary>
-    /// The candidate that had all WAL when this server was last shut down for a switchover; none if that is unknown.
-    /// </summary>
-    public NodeName HandedOverTo { get; private init; }
-
-    /// <summary>
     /// Since when this replica has been unable to stream from a running primary; null if there is no such failure. The
     /// time restarts whenever the failure schedules a divergence check.
     /// </summary>
@@ -93,12 +88,11 @@ public sealed record DivergenceState
     internal DivergenceState WithDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
 
     /// <summary>Records that the server is primary on the given timeline.</summary>
-    internal DivergenceState WithPrimaryTimeline(Timeline timeline, NodeName handedOverTo = default) =>
+    internal DivergenceState WithPrimaryTimeline(Timeline timeline) =>
         this with
         {
             LastPrimaryTimeline = timeline,
             MayHaveUnreplicatedWal = true,
-            HandedOverTo = handedOverTo,
         };
 
     /// <summary>

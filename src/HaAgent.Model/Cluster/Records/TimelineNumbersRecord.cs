@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
@@ -17,6 +18,9 @@ public static class TimelineNumbersRecord
         FieldRule.TimelineId("parent"),
         FieldRule.Lsn("from"),
         FieldRule.ShortText("leader"),
+        FieldRule.ShortText("reserved_by"),
+        FieldRule.TimelineId("reserved_parent"),
+        FieldRule.Lsn("reserved_from"),
     ];
 
     public static TimelineNumbers Read(RecordValue key, TimelineNumbers lastGood, RecordProblems problems)
@@ -30,6 +34,7 @@ public static class TimelineNumbersRecord
                 key.Version
             )
             {
+                Reservation = ReadReservation(record),
                 LeftByForce =
                 [
                     .. record.GetItems("left_by_force").Select(id => id.GetTimeline()).Where(id => id.IsKnown),
@@ -56,6 +61,18 @@ public static class TimelineNumbersRecord
             record["left_by_force"] = new JsonArray([.. numbers.LeftByForce.Select(id => JsonValue.Create(id.Value))]);
         }
 
+        if (numbers.Reservation is { } reservation)
+        {
+            record["reserved_by"] = reservation.Member.Value;
+            record["reserved_parent"] = reservation.From.Timeline.Value;
+            record["reserved_from"] = reservation.From.Lsn.Value;
+        }
+
         return JsonText.Compact(record);
     }
+
+    private static TimelineReservation? ReadReservation(JsonElement record) =>
+        record.GetNodeName("reserved_by") is { IsNone: false } member
+            ? new(member, new WalPosition(record.GetTimeline("reserved_parent"), record.GetLsn("reserved_from")))
+            : null;
 }
