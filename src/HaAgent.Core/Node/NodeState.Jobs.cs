@@ -176,6 +176,9 @@ public sealed partial record NodeState
         this with
         {
             Server = Server.WithStartFailed(asPrimary, detail, at),
+
+            // PostgreSQL refuses to start a standby that has replayed WAL beyond the switch point of a newer timeline.
+            Divergence = asPrimary ? Divergence : Divergence.WithCheckDueUnlessDiverged(),
         };
 
     private NodeState ApplyDivergenceCheckResult(JobSpec.CheckDivergence job, DivergenceFacts facts, Instant at)

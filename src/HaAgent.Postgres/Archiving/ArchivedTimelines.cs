@@ -1,4 +1,5 @@
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
@@ -86,6 +87,48 @@ internal sealed class ArchivedTimelines(ServerContext context)
             {
                 lastId++;
             }
+        }
+
+        var abandoned = await FindAbandonedSegmentsAsync(own.Newest, cancellationToken);
+        if (context.Postmaster.Process == server)
+        {
+            MarkAbandoned(abandoned);
+        }
+    }
+
+    /// <summary>Returns the old timeline's segment at each switch point in the history of a timeline.</summary>
+    /// <remarks>
+    /// Until the new timeline's copy of such a segment is archived, PostgreSQL restores the old one, and replays it
+    /// beyond the switch point. See <c>XLogFileReadAnyTLI</c> in PostgreSQL's <c>xlogrecovery.c</c>.
+    /// </remarks>
+    private async Task<List<string>> FindAbandonedSegmentsAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        if (TimelineHistory.ReadFile(context.DataDirectory, timeline) is not { } history)
+        {
+            return [];
+        }
+
+        var control = await context.ControlData.ReadAsync(cancellationToken);
+        return Digits.TryParse(control.GetValueOrDefault("Bytes per WAL segment"), out uint size) && size > 0
+            ? [.. history.Lines.Select(line => WalSegment.GetName(line.ParentTimeline, line.SwitchPoint.Value, size))]
+            : [];
+    }
+
+    /// <summary>Makes the <see cref="HistoryFilter"/> refuse these segments, and no others.</summary>
+    private void MarkAbandoned(List<string> segments)
+    {
+        var directory = Path.Combine(WalDirectory, "archive_status");
+        UnixFileSystem.CreatePrivateDirectories(directory);
+        var wanted = segments.ConvertAll(name => Path.Combine(directory, name + HistoryFilter.AbandonedSuffix));
+        var present = Directory.GetFiles(directory, "*" + HistoryFilter.AbandonedSuffix);
+        foreach (var path in present.Except(wanted))
+        {
+            File.Delete(path);
+        }
+
+        foreach (var path in wanted.Except(present))
+        {
+            AtomicFile.WriteData(path, "", context.DataDirectory);
         }
     }
 

@@ -1,18 +1,23 @@
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>
-/// A prefix for <c>restore_command</c> that makes PostgreSQL use only the history files in <c>pg_wal</c>.
+/// A prefix for <c>restore_command</c> that makes PostgreSQL use only the history files in <c>pg_wal</c>, and
+/// refuses the segments that are marked as abandoned.
 /// </summary>
 /// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
 internal static class HistoryFilter
 {
+    /// <summary>The suffix of a segment's marker in <c>pg_wal/archive_status</c>.</summary>
+    public const string AbandonedSuffix = ".abandoned";
+
+    private const string SegmentTest = $"test -e pg_wal/archive_status/%f{AbandonedSuffix} && exit 1; ";
     private const string Prefix = "case %f in *.history) exit 1;; esac; ";
 
     /// <summary>Returns the command with the filter.</summary>
-    public static string Add(string command) => Prefix + Remove(command);
+    public static string Add(string command) => Prefix + SegmentTest + Remove(command);
 
     /// <summary>Returns the command as the operator wrote it.</summary>
-    public static string Remove(string command) => command.Replace(Prefix, "", StringComparison.Ordinal);
+    public static string Remove(string command) => command.Replace(Prefix, "", StringComparison.Ordinal).Replace(SegmentTest, "", StringComparison.Ordinal);
 
     /// <summary>Returns the command behind the filter; null if the effective command has no filter.</summary>
     public static string? FindFilteredCommand(IEnumerable<ConfSetting> settings) =>

@@ -1,3 +1,5 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
@@ -130,6 +132,18 @@ public class EarlyTakeoverPolicyTests
         );
 
         Assert.Equal([false, true, true, false], isIsolated);
+    }
+
+    [Fact]
+    public void IsolatedLeaderIsFencedWithoutFastShutdown()
+    {
+        var leader = Leader(sql => sql).With(view => view with { At = view.Authority.FenceAt });
+
+        Assert.True(GetTimeToStop(leader) > LeaseTimes.MinFastShutdownTime);
+        Assert.True(GetTimeToStop(leader.WithState(s => s.Apply(CutOff).Apply(CutOff))) <= LeaseTimes.MinFastShutdownTime);
+
+        static TimeSpan GetTimeToStop(Given given) =>
+            given.AssertDecision<Decision.Fence>(ReasonId.LeaseAboutToExpire).Deadline - given.Build().At;
     }
 
     [Fact]

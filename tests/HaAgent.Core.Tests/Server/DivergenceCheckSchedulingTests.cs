@@ -1,3 +1,5 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
@@ -28,6 +30,17 @@ public class DivergenceCheckSchedulingTests
             RewindState.CheckDue,
             Observe(Fresh.With(new() { Rewind = RewindState.Done }), local: 1, published: 2).Divergence.State
         );
+
+    [Fact]
+    public void IsDue_AfterStandbyFailedToStart()
+    {
+        var start = new JobSpec.StartReplica(Follow: null, TimeSpan.FromMinutes(1), "starting");
+        var failed = new JobResult.Started(StartOutcome.Failed, "the server exited during startup");
+
+        var state = StateAfter.Job(Fresh, HaSettings.Default, start, failed, Given.Now);
+
+        Given.Stopped().WithState(_ => state).AssertDecision<Decision.StartJob>(ReasonId.CheckingDivergence);
+    }
 
     [Fact]
     public void RunsOncePerLeaderAndTimeline()

@@ -7,6 +7,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.State.Lease;
+using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules.Fencing;
@@ -169,8 +170,12 @@ internal static class FencingRules
             return null;
         }
 
+        // A fast shutdown archives the last segment, so leave no time for one if a successor may have abandoned it.
+        var deadline = EarlyTakeoverPolicy.IsIsolated(view)
+            ? Instant.Min(view.Authority.GuardAt, view.At + LeaseTimes.MinFastShutdownTime)
+            : view.Authority.GuardAt;
         return new Fence(
-            view.Authority.GuardAt,
+            deadline,
             new Reason(ReasonId.LeaseAboutToExpire, new Facts { Deadline = view.Authority.Until })
         );
     }

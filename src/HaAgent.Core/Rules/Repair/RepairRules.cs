@@ -424,6 +424,7 @@ internal static class RepairRules
         // divergence. The comparison is also the quickest way for a former primary to become a synchronous standby.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
+            || view.State.Server.LastStartFailure is not null
             || view.GetUpstream() is { MayHaveDiverged: true }
             || view.Sql() is { InRecovery: true, IsStreaming: false };
     }
