@@ -149,8 +149,9 @@ public sealed partial record NodeState
     /// <summary>Detects a data directory that is damaged, or that was replaced since the server last ran.</summary>
     private NodeState ApplyDirectoryReading(NodeView view)
     {
-        var divergence =
-            view.Directory() is { IsDamaged: true } && !view.IsRunning() ? Divergence.WithRepairFailed() : Divergence;
+        // The directory is also marked as damaged while pg_rewind runs, which may yet end without having changed it.
+        var isDamaged = view.Directory() is { IsDamaged: true } && view.Job is not { Spec: JobSpec.Rewind };
+        var divergence = isDamaged && !view.IsRunning() ? Divergence.WithRepairFailed() : Divergence;
         var identity = view.Directory()?.Identity ?? default;
         if (view.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {

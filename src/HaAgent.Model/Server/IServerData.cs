@@ -124,6 +124,9 @@ public enum RewindOutcome
     /// <summary>The rewind failed although the leader was healthy, so a retry will not help.</summary>
     Failed,
 
+    /// <summary>pg_rewind failed after it may have changed files, so the data directory is unusable.</summary>
+    Interrupted,
+
     /// <summary>
     /// Nothing was changed, and the cause may be temporary, such as an unreachable leader or a full disk. The rewind
     /// will be retried.

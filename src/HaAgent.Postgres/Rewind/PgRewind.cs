@@ -65,7 +65,7 @@ internal sealed class PgRewind(
         {
             // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
             // partly overwritten, so the rewind can be retried after an error such as a full disk.
-            return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotStarted, e.Message);
+            return Report(context.RewindMarker.Exists ? RewindOutcome.Interrupted : RewindOutcome.NotStarted, e.Message);
         }
     }
 
@@ -185,7 +185,7 @@ internal sealed class PgRewind(
         if (!ToolMessages.HasChangedNothing(result))
         {
             return Report(
-                RewindOutcome.Failed,
+                RewindOutcome.Interrupted,
                 $"pg_rewind may have changed files before it failed, so the member must be reinitialized (pg_rewind: {result.ErrorSummary})"
             );
         }
@@ -386,7 +386,7 @@ internal sealed class PgRewind(
         {
             PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
         }
-        else if (outcome is RewindOutcome.Failed or RewindOutcome.NotPossible)
+        else if (outcome is RewindOutcome.Failed or RewindOutcome.Interrupted or RewindOutcome.NotPossible)
         {
             PgLog.StepFailed(context.Log, "rewind", detail);
         }

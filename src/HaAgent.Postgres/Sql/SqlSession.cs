@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
 using HaAgent.Model.Values;
@@ -42,6 +43,9 @@ internal sealed class SqlSession : IAsyncDisposable
     /// stream, and the session must not run statements afterward.
     /// </summary>
     public Stream TakeStream() => NpgsqlStream.Get(_connection);
+
+    /// <summary>The socket below <see cref="TakeStream"/>.</summary>
+    public Socket Socket => NpgsqlStream.GetSocket(_connection);
 
     /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>

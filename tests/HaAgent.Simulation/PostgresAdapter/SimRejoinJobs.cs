@@ -267,6 +267,11 @@ internal sealed class SimRejoinJobs(
             return new(errorMessage is null ? RewindOutcome.Done : RewindOutcome.NotNeeded, "");
         }
 
+        if (Directory.IsPartiallyRewound)
+        {
+            return new(RewindOutcome.Interrupted, $"pg_rewind: {errorMessage}");
+        }
+
         var isLeaderPrimary = false;
         await sql.RunRemoteAsync(
                 leader.ConnUrl,

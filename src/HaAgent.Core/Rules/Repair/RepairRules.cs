@@ -7,6 +7,7 @@ using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 
@@ -161,7 +162,8 @@ internal static class RepairRules
             ? "the local timeline has diverged"
             : "PostgreSQL was not shut down cleanly and may have diverged";
         var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name, Text = cause });
-        return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
+        var job = new JobSpec.Rewind(leader, view.Cluster?.LeaderTimeline ?? default);
+        return JobDecisions.StartRepair(view, job, reason);
     }
 
     private static Decision? RemoveDataDirectory(NodeView view)
@@ -484,8 +486,18 @@ internal static class RepairRules
 
     private static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
 
-    private static bool MayRemoveAfterFailedRewind(NodeView view) =>
-        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+    private static bool MayRemoveAfterFailedRewind(NodeView view)
+    {
+        var isAllowed = view.Settings.RemoveDataDirectoryOnRewindFailure || MayTakeoverHaveBrokenRewind(view);
+        return (isAllowed && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+    }
+
+    /// <summary>Returns whether the source of a rewind was replaced before the data had become consistent.</summary>
+    /// <remarks>Such data is unusable. Without an early takeover, the source might have returned in time.</remarks>
+    private static bool MayTakeoverHaveBrokenRewind(NodeView view) =>
+        view.Settings.EarlyTakeover == EarlyTakeoverMode.On
+        && view.State.Server.RewindingTo is { IsKnown: true } timeline
+        && view.Cluster?.LeaderTimeline > timeline;
 
     private static bool IsLeaderAboutToBePrimary(NodeView view) =>
         view.HasOtherLeader()

@@ -266,7 +266,9 @@ public abstract record JobSpec
         public override string Label => $"comparing timelines with {Leader.Name}";
     }
 
-    public sealed record Rewind(Upstream Leader) : JobSpec
+    /// <summary>Runs pg_rewind.</summary>
+    /// <param name="Timeline">The timeline that the leader publishes; may be unknown.</param>
+    public sealed record Rewind(Upstream Leader, Timeline Timeline = default) : JobSpec
     {
         public override string Label => $"running pg_rewind from {Leader.Name}";
     }

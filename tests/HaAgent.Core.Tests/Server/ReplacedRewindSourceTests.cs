@@ -1,0 +1,44 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.State.Repair;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Core.Tests.Server;
+
+public class ReplacedRewindSourceTests
+{
+    private static readonly JobSpec.Rewind Rewind = new(new(new("c"), "postgres://c"), Timeline: new(2));
+
+    [Theory]
+    [InlineData(true, EarlyTakeoverMode.On, 3, RewindOutcome.Interrupted)]
+    [InlineData(true, EarlyTakeoverMode.On, 3, RewindOutcome.Done, RewindOutcome.Failed)]
+    [InlineData(false, EarlyTakeoverMode.On, 3, RewindOutcome.Failed)]
+    [InlineData(false, EarlyTakeoverMode.On, 2, RewindOutcome.Interrupted)]
+    [InlineData(false, EarlyTakeoverMode.Observe, 3, RewindOutcome.Interrupted)]
+    public void RemovesOnlyDataThatTakeoverLeftUnusable(bool isRemoved, EarlyTakeoverMode mode, uint timeline, params RewindOutcome[] outcomes)
+    {
+        var member = Given
+            .Stopped()
+            .WithSettings(s => s with { EarlyTakeover = mode })
+            .WithCluster(c => c with { Members = [c.LeaderMember! with { Timeline = new(timeline) }] })
+            .WithState(s => outcomes.Aggregate(s, AfterRewind));
+
+        Assert.Equal(isRemoved, RepairRules.CanRemoveAfterFailedRewind(member));
+    }
+
+    [Fact]
+    public void RetriesRewind_WhenSourceWasLostBeforeCopying()
+    {
+        var member = Given.Stopped().WithJob(Rewind).WithState(s => s.With(new() { Rewind = RewindState.Needed }));
+        member.WithDirectory(member.Build().Directory()! with { IsDamaged = true });
+
+        var state = AfterRewind(StateAfter.Readings(member), RewindOutcome.NotStarted);
+
+        Assert.Equal(RewindState.Needed, state.Divergence.State);
+    }
+
+    private static NodeState AfterRewind(NodeState state, RewindOutcome outcome) =>
+        StateAfter.Job(state, HaSettings.Default, Rewind, new JobResult.Rewound(outcome, ""), Given.Now - TimeSpan.FromMinutes(1));
+}
