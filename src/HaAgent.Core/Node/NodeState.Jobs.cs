@@ -144,7 +144,12 @@ public sealed partial record NodeState
                 result.Facts,
                 ended.At
             ),
-            (JobSpec.Rewind rewind, JobResult.Rewound result) => ApplyRewindResult(rewind, ended.Settings, result.Outcome, ended.At),
+            (JobSpec.Rewind rewind, JobResult.Rewound result) => ApplyRewindResult(
+                rewind,
+                ended.Settings,
+                result.Outcome,
+                ended.At
+            ),
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
                 Divergence = Divergence.WithDirectoryRemoved(),

@@ -17,7 +17,8 @@ internal static class HistoryFilter
     public static string Add(string command) => Prefix + SegmentTest + Remove(command);
 
     /// <summary>Returns the command as the operator wrote it.</summary>
-    public static string Remove(string command) => command.Replace(Prefix, "", StringComparison.Ordinal).Replace(SegmentTest, "", StringComparison.Ordinal);
+    public static string Remove(string command) =>
+        command.Replace(Prefix, "", StringComparison.Ordinal).Replace(SegmentTest, "", StringComparison.Ordinal);
 
     /// <summary>Returns the command behind the filter; null if the effective command has no filter.</summary>
     public static string? FindFilteredCommand(IEnumerable<ConfSetting> settings) =>

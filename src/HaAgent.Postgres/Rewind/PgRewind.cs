@@ -65,7 +65,10 @@ internal sealed class PgRewind(
         {
             // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
             // partly overwritten, so the rewind can be retried after an error such as a full disk.
-            return Report(context.RewindMarker.Exists ? RewindOutcome.Interrupted : RewindOutcome.NotStarted, e.Message);
+            return Report(
+                context.RewindMarker.Exists ? RewindOutcome.Interrupted : RewindOutcome.NotStarted,
+                e.Message
+            );
         }
     }
 

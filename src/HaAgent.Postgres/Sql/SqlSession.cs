@@ -1,6 +1,6 @@
-using System.Net.Sockets;
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
+using System.Net.Sockets;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 using Npgsql;

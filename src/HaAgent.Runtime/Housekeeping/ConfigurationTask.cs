@@ -184,8 +184,7 @@ internal static class ConfigurationTask
         var applied = view.State.Server.AppliedConfiguration?.Follow;
         var mustDisconnect =
             view.Settings.Tags.NoStream || view.HasTimelineCollision() || applied is { IsTemporary: true };
-        var current =
-            mustDisconnect || applied is null ? null : HistoryProof.ApplyTo(view, applied);
+        var current = mustDisconnect || applied is null ? null : HistoryProof.ApplyTo(view, applied);
         var hasSource = view.HasOtherLeader() || view.IsStandbyLeader() || view.State.CatchUp is not null;
         var wanted = hasSource ? view.GetUpstream() : null;
 

@@ -199,7 +199,11 @@ internal sealed class HousekeepingRunner(
         }
     }
 
-    private async Task ReadWalPositionAsync(HousekeepingTask task, Instant deadline, CancellationToken cancellationToken)
+    private async Task ReadWalPositionAsync(
+        HousekeepingTask task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
     {
         var previous = postgres.Latest.Sql;
         await postgres.ProbeAsync(deadline, cancellationToken);
@@ -209,9 +213,17 @@ internal sealed class HousekeepingRunner(
         }
     }
 
-    private async Task WriteStatusAsync(NodeView view, HousekeepingTask.WriteStatus task, Instant deadline, CancellationToken cancellationToken)
+    private async Task WriteStatusAsync(
+        NodeView view,
+        HousekeepingTask.WriteStatus task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
     {
-        HandleResult(task, await dcs.WriteAsync(DcsRecord.Status, task.Json, expected: null, deadline, cancellationToken));
+        HandleResult(
+            task,
+            await dcs.WriteAsync(DcsRecord.Status, task.Json, expected: null, deadline, cancellationToken)
+        );
         loop.Node.Apply(new StatusWriteAttempted(view.At));
     }
 

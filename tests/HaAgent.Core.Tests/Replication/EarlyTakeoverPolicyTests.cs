@@ -1,9 +1,10 @@
+using System.Text.Json.Nodes;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
-using System.Text.Json.Nodes;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.Tests.Decisions;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -140,7 +141,9 @@ public class EarlyTakeoverPolicyTests
         var leader = Leader(sql => sql).With(view => view with { At = view.Authority.FenceAt });
 
         Assert.True(GetTimeToStop(leader) > LeaseTimes.MinFastShutdownTime);
-        Assert.True(GetTimeToStop(leader.WithState(s => s.Apply(CutOff).Apply(CutOff))) <= LeaseTimes.MinFastShutdownTime);
+        Assert.True(
+            GetTimeToStop(leader.WithState(s => s.Apply(CutOff).Apply(CutOff))) <= LeaseTimes.MinFastShutdownTime
+        );
 
         static TimeSpan GetTimeToStop(Given given) =>
             given.AssertDecision<Decision.Fence>(ReasonId.LeaseAboutToExpire).Deadline - given.Build().At;

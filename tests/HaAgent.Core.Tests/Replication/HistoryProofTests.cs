@@ -23,7 +23,8 @@ public class HistoryProofTests
     public void ProbesAgain_AfterReservation()
     {
         var before = StateAfter.Readings(Given.Replica());
-        var later = Promoting(Given.Replica()).With(v => v with { State = before, At = v.At + TimeSpan.FromSeconds(1) });
+        var later = Promoting(Given.Replica())
+            .With(v => v with { State = before, At = v.At + TimeSpan.FromSeconds(1) });
         NodeView view = later.WithState(_ => StateAfter.Readings(later));
 
         Assert.True(MayHaveDiverged(view));

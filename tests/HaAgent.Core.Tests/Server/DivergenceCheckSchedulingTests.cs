@@ -1,8 +1,9 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Reasons;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Core.Tests.Decisions;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;

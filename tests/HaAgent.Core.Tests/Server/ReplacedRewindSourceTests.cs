@@ -17,7 +17,12 @@ public class ReplacedRewindSourceTests
     [InlineData(false, EarlyTakeoverMode.On, 3, RewindOutcome.Failed)]
     [InlineData(false, EarlyTakeoverMode.On, 2, RewindOutcome.Interrupted)]
     [InlineData(false, EarlyTakeoverMode.Observe, 3, RewindOutcome.Interrupted)]
-    public void RemovesOnlyDataThatTakeoverLeftUnusable(bool isRemoved, EarlyTakeoverMode mode, uint timeline, params RewindOutcome[] outcomes)
+    public void RemovesOnlyDataThatTakeoverLeftUnusable(
+        bool isRemoved,
+        EarlyTakeoverMode mode,
+        uint timeline,
+        params RewindOutcome[] outcomes
+    )
     {
         var member = Given
             .Stopped()
@@ -40,5 +45,11 @@ public class ReplacedRewindSourceTests
     }
 
     private static NodeState AfterRewind(NodeState state, RewindOutcome outcome) =>
-        StateAfter.Job(state, HaSettings.Default, Rewind, new JobResult.Rewound(outcome, ""), Given.Now - TimeSpan.FromMinutes(1));
+        StateAfter.Job(
+            state,
+            HaSettings.Default,
+            Rewind,
+            new JobResult.Rewound(outcome, ""),
+            Given.Now - TimeSpan.FromMinutes(1)
+        );
 }

@@ -16,7 +16,10 @@ public class AbandonedSegmentTests
         await using var a = await StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
         await using var c = await a.StartReplicaAsync("c", configuration =>
-            configuration["postgresql"]!["recovery_conf"] = new JsonObject { ["restore_command"] = "cp ../archive/%f %p" }
+            configuration["postgresql"]!["recovery_conf"] = new JsonObject
+            {
+                ["restore_command"] = "cp ../archive/%f %p",
+            }
         );
         await c.StopAsync();
         AssertSucceeded(await b.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("c")], Cancellation));
@@ -29,7 +32,12 @@ public class AbandonedSegmentTests
         await c.Server.StartAsync(plan, DeadlineIn(30), WaitTimeout, Cancellation);
 
         var end = (await b.ProbeAsync()).Flushed;
-        await Eventually.HoldsAsync("c has passed the switch point", WaitTimeout, async () => (await c.ProbeAsync()).Replayed >= end, Cancellation);
+        await Eventually.HoldsAsync(
+            "c has passed the switch point",
+            WaitTimeout,
+            async () => (await c.ProbeAsync()).Replayed >= end,
+            Cancellation
+        );
         Assert.Equal("new,shared", await c.QueryAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
     }
 

@@ -28,7 +28,10 @@ public class InterruptedRewindTests
         await using var b = await a.StartReplicaAsync("b");
         await b.StopAsync();
         await using var c = await OpenWithFakeRewindAsync(b, tool);
-        Assert.Equal(RewindOutcome.Interrupted, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+        Assert.Equal(
+            RewindOutcome.Interrupted,
+            (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome
+        );
         await Eventually.HoldsAsync(
             "the directory is reported as damaged",
             TestServer.WaitTimeout,

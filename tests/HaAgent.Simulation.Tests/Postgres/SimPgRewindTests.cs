@@ -80,7 +80,7 @@ public class SimPgRewindTests
     {
         var cluster = CreateDiverged(isCleanShutdown: true, out _);
         cluster.Environment.RewindStarted += (_, source) => source.KillAllProcesses();
-        Assert.Equal(RewindOutcome.NotStarted, Rewind(cluster).Outcome);
+        Assert.Equal(RewindOutcome.Interrupted, Rewind(cluster).Outcome);
         Assert.Equal(StartOutcome.Failed, cluster.Start(cluster.A, asPrimary: true).Outcome);
     }
 

@@ -45,6 +45,7 @@ internal sealed partial class ScenarioRunner
         ("the leader key is emptied", (runner, _) => runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", "")),
         (@"(\w+)'s node record is lost", (runner, groups) => runner.GetNode(groups[1].Value).RecordFile.Saved = null),
         (@"(.+), as soon as a backup is restored", (runner, groups) => runner.RunWhenBackupRestored(groups[1].Value)),
+        (@"(.+), as soon as a rewind begins to copy", (runner, groups) => runner.RunWhenRewindCopies(groups[1].Value)),
         ("no primary may be stopped from now on", (runner, _) => runner.Monitor.Availability.ForbidStops()),
     ];
 
@@ -86,5 +87,16 @@ internal sealed partial class ScenarioRunner
         }
 
         Cluster.Postgres.BackupRestored += OnRestored;
+    }
+
+    private void RunWhenRewindCopies(string step)
+    {
+        void OnStarted(SimPostgresServer target, SimPostgresServer source)
+        {
+            Cluster.Postgres.RewindStarted -= OnStarted;
+            World.Time.After(TimeSpan.Zero, () => RunWhen(step));
+        }
+
+        Cluster.Postgres.RewindStarted += OnStarted;
     }
 }
