@@ -11,7 +11,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
 
     private static readonly TimeSpan HangCheckInterval = TimeSpan.FromSeconds(1);
 
-    private bool _isPromoting;
+    public bool IsPromoting { get; private set; }
 
     private SimPostgresServer Server => instance.Server;
 
@@ -24,7 +24,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
 
     /// <summary>True while this process replays local WAL or ends recovery, and is not blocked.</summary>
     public bool IsWorking =>
-        (_isPromoting || (!HasReplayedLocalWal && !WaitsForRestoreCommand)) && !instance.Backends.IsFrozen;
+        (IsPromoting || (!HasReplayedLocalWal && !WaitsForRestoreCommand)) && !instance.Backends.IsFrozen;
 
     private bool WaitsForRestoreCommand => Server.Faults.IsRestoreCommandHung && !Directory.SkipsRecoveryCommands;
 
@@ -52,7 +52,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     public void RestartAfterPanic()
     {
         HasReplayedLocalWal = false;
-        _isPromoting = false;
+        IsPromoting = false;
         instance.IsInRecovery = true;
         Directory.Flushed = Directory.Written;
         instance.Schedule(Server.Faults.NextLaunchTime(), Recover);
@@ -62,7 +62,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     public void Promote()
     {
         // If local WAL is still being replayed, the file is checked again afterwards.
-        var canPromote = instance.IsInRecovery && HasReplayedLocalWal && !_isPromoting;
+        var canPromote = instance.IsInRecovery && HasReplayedLocalWal && !IsPromoting;
         if (!canPromote || !Directory.HasPromoteFile || instance.Shutdown.IsRequested)
         {
             return;
@@ -75,7 +75,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         }
 
         Directory.HasPromoteFile = false;
-        _isPromoting = true;
+        IsPromoting = true;
         instance.Receiver.Stop();
         var duration = Server.Faults.NextPromotionTime(out var isSlow);
         if (isSlow)
@@ -234,7 +234,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     {
         if (instance.Shutdown.IsRequested)
         {
-            _isPromoting = false;
+            IsPromoting = false;
             return;
         }
 
@@ -266,7 +266,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         Server.Environment.Archive?.Archive(branch, insertLsn, isSegmentSwitched: false);
         Directory.HasStandbySignal = false;
         Directory.MinimumRecoveryEnd = (branch, insertLsn);
-        _isPromoting = false;
+        IsPromoting = false;
         Server.World.Count("promoted");
         instance.OpenAsPrimary(insertLsn);
         instance.Senders.WakeUp();

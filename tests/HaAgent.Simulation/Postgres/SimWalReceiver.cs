@@ -357,13 +357,13 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     private void ConfirmIfDiverged(SimServerInstance upstream, WalBranch branch)
     {
         var source = upstream.Server.Directory;
-        var isPrimary = !upstream.IsInRecovery || source.HasPromoteFile;
+        var isPrimary = !upstream.IsInRecovery || upstream.Startup.IsPromoting;
         var canStream =
             branch.FindForkPoint(Directory.Written, source.Branch!, source.Flushed) is { } fork
             && fork.Branch == branch
             && fork.At.Value / SegmentSize == Directory.Written.Value / SegmentSize;
         var isListed = upstream.SyncRep.Standbys.GetPriority(ApplicationName) > 0;
-        var isNewTimeline = source.HasPromoteFile || source.Branch!.TimelineId > branch.TimelineId;
+        var isNewTimeline = upstream.Startup.IsPromoting || source.Branch!.TimelineId > branch.TimelineId;
         var confirmsMissingWal = canStream && isNewTimeline && Directory.Written > source.Written;
         if (isPrimary && isListed && confirmsMissingWal)
         {
