@@ -104,7 +104,6 @@ internal sealed class RewindRelay(Func<CancellationToken, Task<SqlSession>> conn
         try
         {
             await using var session = await connect(_stop.Token);
-            LimitRetransmission(session.Socket);
             await session.ExecuteAsync(PostgresQueries.DisableEncodingConversion);
             await ForwardAsync(tool, session);
         }
@@ -112,19 +111,6 @@ internal sealed class RewindRelay(Func<CancellationToken, Task<SqlSession>> conn
         {
             var detail = SqlErrors.Describe(e);
             await SendAsync(tool, 'E', $"SFATAL\0C08006\0Mthe connection to the leader failed: {detail}\0\0");
-        }
-    }
-
-    /// <summary>
-    /// Keepalives do not apply while a request is unacknowledged. The kernel would retransmit it for 15 minutes.
-    /// </summary>
-    private static void LimitRetransmission(Socket socket)
-    {
-        const int TcpUserTimeout = 18; // linux/tcp.h
-        const int Milliseconds = 25_000;
-        if (socket.AddressFamily != AddressFamily.Unix)
-        {
-            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(Milliseconds));
         }
     }
 

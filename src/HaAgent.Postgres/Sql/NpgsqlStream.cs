@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Npgsql;
 using Npgsql.Internal;
@@ -15,14 +14,6 @@ internal static class NpgsqlStream
     /// <exception cref="IOException">The connection is closed.</exception>
     public static Stream Get(NpgsqlConnection connection) =>
         GetStream(GetConnector(connection) ?? throw new IOException("The connection is closed."));
-
-    /// <summary>Returns the socket of a connection, for options that Npgsql has no setting for.</summary>
-    /// <exception cref="IOException">The connection is closed.</exception>
-    public static Socket GetSocket(NpgsqlConnection connection) =>
-        GetSocket(GetConnector(connection) ?? throw new IOException("The connection is closed."));
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_socket")]
-    private static extern ref Socket GetSocket(NpgsqlConnector connector);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Connector")]
     private static extern NpgsqlConnector? GetConnector(NpgsqlConnection connection);

@@ -1,6 +1,5 @@
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
-using System.Net.Sockets;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
 using Npgsql;
@@ -43,9 +42,6 @@ internal sealed class SqlSession : IAsyncDisposable
     /// stream, and the session must not run statements afterward.
     /// </summary>
     public Stream TakeStream() => NpgsqlStream.Get(_connection);
-
-    /// <summary>The socket below <see cref="TakeStream"/>.</summary>
-    public Socket Socket => NpgsqlStream.GetSocket(_connection);
 
     /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>

@@ -23,7 +23,6 @@ public class NpgsqlStreamTests
         await SimpleQueryProtocol.SendAsync(session.TakeStream(), [Query], TestServer.Cancellation);
         var result = await SimpleQueryProtocol.ReadAsync(session.TakeStream(), TestServer.Cancellation);
 
-        Assert.True(session.Socket.Connected);
         Assert.Equal(expected, result.Rows);
         Assert.Equal(expected, await session.QueryAsync(Query));
     }
