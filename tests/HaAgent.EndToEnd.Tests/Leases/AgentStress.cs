@@ -15,6 +15,7 @@ internal sealed class AgentStress : IAsyncDisposable
     public const int SlowClients = 500;
 
     private readonly TestNode _node;
+    private int[] _suspendedPids = [];
     private CpuLoad? _cpuLoad;
     private SlowHttpClients? _clients;
 
@@ -28,6 +29,9 @@ internal sealed class AgentStress : IAsyncDisposable
             await node.Blocker.BlockPoolThreadsAsync(BlockedThreads);
             await node.Blocker.BlockLogAsync();
             node.SuspendPostgres();
+
+            // List the processes only now, because a backend can start or exit until it is suspended.
+            stress._suspendedPids = [.. node.GetPostgresProcesses().Select(process => process.Pid)];
             stress._clients = await SlowHttpClients.ConnectAsync(
                 node.Configuration.RestPort,
                 idle: 0,
@@ -47,7 +51,8 @@ internal sealed class AgentStress : IAsyncDisposable
     public void AssertActive()
     {
         var postgres = _node.GetPostgresProcesses();
-        Assert.NotEmpty(postgres);
+        Assert.NotEmpty(_suspendedPids);
+        Assert.Empty(_suspendedPids.Except(postgres.Select(process => process.Pid)));
         Assert.All(postgres, process => Assert.Equal('T', process.State));
         Assert.True(_node.Blocker.IsLogBlocked, "The log is not blocked.");
         Assert.Equal(BlockedThreads, _node.Blocker.BlockedThreads);
