@@ -9,8 +9,14 @@ public static unsafe partial class Libc
     public const int MCL_FUTURE = 2;
     public const int MCL_ONFAULT = 4;
 
-    // The command of shmctl(2) that removes a segment.
+    // Commands of shmctl(2).
     public const int IPC_RMID = 0;
+    public const int IPC_STAT = 2;
+    public const int SHM_STAT = 13;
+    public const int SHM_INFO = 14;
+
+    // A flag of shmat(2).
+    public const int SHM_RDONLY = 0x1000;
 
     /// <summary>Locks the pages of this process in memory. See mlockall(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
@@ -22,5 +28,13 @@ public static unsafe partial class Libc
 
     /// <summary>Controls a System V shared memory segment. See shmctl(2).</summary>
     [LibraryImport(LibraryName)]
-    public static partial int shmctl(int id, int command, nint buffer);
+    public static partial int shmctl(int id, int command, out SharedMemoryStatus status);
+
+    /// <summary>Attaches a System V shared memory segment. Returns its address, or -1. See shmat(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial nint shmat(int id, nint address, int flags);
+
+    /// <summary>Detaches a System V shared memory segment. See shmdt(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int shmdt(nint address);
 }

@@ -5,6 +5,7 @@ namespace HaAgent.Linux;
 public static unsafe partial class Libc
 {
     // Modes of access(2).
+    public const int F_OK = 0;
     public const int X_OK = 1;
     public const int W_OK = 2;
     public const int R_OK = 4;
@@ -62,6 +63,10 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial byte* realpath(string path, byte* resolved);
 
+    /// <summary>Returns the <c>dev_t</c> of a device. See makedev(3).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial long gnu_dev_makedev(uint major, uint minor);
+
     /// <summary>Reads the status of the file system that holds a file. See statvfs(3).</summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int statvfs(string path, out StatVfsBuffer status);
@@ -75,7 +80,7 @@ public static unsafe partial class Libc
     public static partial int fchown(int descriptor, uint owner, uint group);
 
     /// <summary>Reads an extended attribute and returns its length, or -1. See getxattr(2).</summary>
-    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint getxattr(string path, string name, byte* value, nuint size);
 
     /// <summary>Sets an extended attribute. See setxattr(2).</summary>

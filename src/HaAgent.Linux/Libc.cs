@@ -29,6 +29,7 @@ public static partial class Libc
     public const int EIO = 5;
     public const int EAGAIN = 11;
     public const int EEXIST = 17;
+    public const int ENOTDIR = 20;
     public const int ENOSPC = 28;
     public const int EROFS = 30;
     public const int ENOSYS = 38;

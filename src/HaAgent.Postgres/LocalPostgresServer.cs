@@ -267,8 +267,13 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     public void Kill()
     {
-        PgLog.Killing(_context.PostmasterLog, _context.DataDirectory);
         var process = _context.Postmaster.Process;
+        if (process is not ServerProcess.Unknown)
+        {
+            // Fencing repeats the call for as long as an unidentified server runs, which would flood the log.
+            PgLog.Killing(_context.PostmasterLog, _context.DataDirectory);
+        }
+
         if (_context.Postmaster.Kill() && process is ServerProcess.Running)
         {
             _context.Readings.Update(before =>

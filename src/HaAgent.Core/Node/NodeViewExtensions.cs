@@ -75,7 +75,7 @@ internal static class NodeViewExtensions
     public static bool IsMemberListComplete(this NodeView view) =>
         view.State.Dcs.RegisteredSince is { } since && view.At >= since + view.Settings.Ttl;
 
-    /// <summary>Returns whether a postmaster is running in the data directory.</summary>
+    /// <summary>Returns whether a postmaster is or may be running in the data directory.</summary>
     public static bool IsRunning(this NodeView view) => view.Postgres.IsRunning;
 
     /// <summary>Returns whether the server has been killed, but some of its processes have not exited yet.</summary>

@@ -161,7 +161,7 @@ internal sealed class GuardLoop(
     /// </summary>
     private void TrackPostmaster()
     {
-        if (_postmasterPid != 0 && ProcFs.GetStartTicks(_postmasterPid) == _postmasterStartTicks)
+        if (_postmasterStartTicks != 0 && ProcFs.GetStartTicks(_postmasterPid) == _postmasterStartTicks)
         {
             return;
         }

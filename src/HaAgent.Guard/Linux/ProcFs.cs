@@ -14,12 +14,13 @@ public static unsafe partial class ProcFs
     // Field numbers in /proc/PID/stat; see proc(5).
     private const int StateField = 3;
     private const int ParentField = 4;
+    private const int FlagsField = 9;
     private const int ThreadCountField = 20;
     private const int StartTimeField = 22;
 
     /// <summary>
     /// Reads the link <paramref name="name"/> in <c>/proc/PID</c>. The result is empty if the process has exited or
-    /// belongs to another user.
+    /// access is denied; see <see cref="IsRestricted"/>.
     /// </summary>
     public static ReadOnlySpan<byte> ReadLinkTarget(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
@@ -70,10 +71,33 @@ public static unsafe partial class ProcFs
         return Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC);
     }
 
+    /// <summary>
+    /// Whether the process runs and accepts signals from this one, but its working directory is unreadable. That is the
+    /// case if it has another group or more capabilities; see "Ptrace access mode checking" in ptrace(2).
+    /// </summary>
+    public static bool IsRestricted(int pid) =>
+        CanSignal(pid) && ReadLinkTarget(pid, "cwd"u8, stackalloc byte[1]).IsEmpty && GetState(pid) != 'Z';
+
+    /// <summary>
+    /// Whether the process accepts signals from this one, but not even its state is readable. The causes are the mount
+    /// option <c>hidepid</c> and a lack of file descriptors.
+    /// </summary>
+    public static bool IsHidden(int pid) => GetState(pid) == 'X' && CanSignal(pid);
+
+    /// <summary>Whether the process exists and accepts signals from this one. Does not use <c>/proc</c>.</summary>
+    public static bool CanSignal(int pid) => pid > 0 && Libc.kill(pid, signal: 0) == 0;
+
+    /// <summary>Whether the process was forked without a following exec, as the children of a postmaster are.</summary>
+    public static bool IsFork(int pid)
+    {
+        const int ForkedWithoutExec = 0x40; // PF_FORKNOEXEC
+        return (SumStatFields(pid, FlagsField) & ForkedWithoutExec) != 0;
+    }
+
     /// <summary>Whether all threads of the process have exited, and its parent has not reaped it yet.</summary>
     internal static bool IsZombie(int pid) => GetState(pid) == 'Z' && SumStatFields(pid, ThreadCountField) <= 1;
 
-    /// <summary>Returns the state letter of proc(5), such as R or D. It is X if the process has exited.</summary>
+    /// <summary>Returns the state letter of proc(5), such as R or D. It is X for a hidden or exited process.</summary>
     public static char GetState(int pid) =>
         GetStatField(ReadFile(pid, "stat"u8, stackalloc byte[StatBufferSize]), StateField) is [var state, ..]
             ? (char)state

@@ -17,8 +17,8 @@ public static class DirectoryMatch
     private const int PathBufferSize = 4096;
 
     /// <summary>
-    /// Whether a process runs PostgreSQL in the data directory. The result is false if the process is gone or belongs
-    /// to another user. Does not allocate.
+    /// Whether a process runs PostgreSQL in the data directory. The result is false if the process is gone or access
+    /// is denied, so only <see cref="ServerSegment"/> can show that no server runs. Does not allocate.
     /// </summary>
     /// <param name="paths">The absolute paths of the data directory, in UTF-8, without a terminating NUL.</param>
     /// <param name="knownIdentity">

@@ -12,7 +12,8 @@ namespace HaAgent.Guard.Processes;
 /// Every PostgreSQL process has the data directory as its working directory, which is how <see cref="DirectoryMatch"/>
 /// recognizes the process. A reused PID therefore cannot be mistaken for a server process. This class reads no file in
 /// the data directory, and <c>/proc/PID/cwd</c> comes from kernel memory, so a scan works even while the disk hangs.
-/// Archive commands and single-user servers have the same working directory but are excluded.
+/// Archive commands and single-user servers have the same working directory but are excluded. If no working
+/// directory matches, the <see cref="ServerSegment"/> decides.
 /// <para>
 /// No method allocates after construction. The class is not thread-safe.
 /// </para>
@@ -47,6 +48,11 @@ public sealed unsafe class ServerProcesses : IDisposable
     private readonly int _procDescriptor;
     private int _count;
     private int _previousCount;
+    private bool _hasListingFailed;
+
+    /// <summary>The segment that the last scan used; null if there was none, or a working directory matched.</summary>
+    private ServerSegment? _segment;
+    private long _creatorStartTicks;
 
     /// <summary>Opens <c>/proc</c> for scanning.</summary>
     /// <param name="directories">Every canonical path that the kernel might report for the data directory.</param>
@@ -77,9 +83,42 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// <summary>Returns the PIDs of the server's processes. The span is valid until the next scan.</summary>
     public ReadOnlySpan<int> Scan()
     {
+        var previous = _segment;
+        _segment = null;
+        ListProcesses();
+        if (_count == 0 && FindSegment(previous) is { } segment)
+        {
+            _segment = segment;
+            _creatorStartTicks = ProcFs.GetStartTicks(segment.CreatorPid);
+            ListProcesses();
+            if (_count == 0 && segment.Includes(segment.CreatorPid))
+            {
+                _pids[_count++] = segment.CreatorPid; // With hidepid, /proc does not list it.
+            }
+        }
+
+        return _pids.AsSpan(0, _count);
+    }
+
+    private ServerSegment? FindSegment(ServerSegment? previous)
+    {
+        if (ServerSegment.Find(_directories, DirectoryIdentity) is { } segment)
+        {
+            return PostgresProcess.IsSingleUser(segment.CreatorPid) ? null : segment;
+        }
+
+        // After the crash of a backend, the postmaster has no segment until it has created the next one.
+        var isCreatorRunning =
+            _creatorStartTicks != 0 && ProcFs.GetStartTicks(previous?.CreatorPid ?? 0) == _creatorStartTicks;
+        return isCreatorRunning ? previous : null;
+    }
+
+    private void ListProcesses()
+    {
         var count = 0;
+        long length;
         _ = Libc.lseek(_procDescriptor, 0, Libc.SEEK_SET);
-        for (long length; (length = Libc.getdents64(_procDescriptor, _entryBuffer, EntryBufferSize)) > 0; )
+        while ((length = Libc.getdents64(_procDescriptor, _entryBuffer, EntryBufferSize)) > 0)
         {
             for (var offset = 0; offset < length; offset += *(ushort*)(_entryBuffer + offset + EntryLengthOffset))
             {
@@ -93,14 +132,15 @@ public sealed unsafe class ServerProcesses : IDisposable
         }
 
         _count = count;
-        return _pids.AsSpan(0, count);
+        _hasListingFailed = length < 0;
     }
 
     /// <summary>
     /// Whether the process is a PostgreSQL process of this data directory, other than a single-user server.
     /// </summary>
     public bool IsServerProcess(int pid) =>
-        DirectoryMatch.IsServerIn(pid, _directories, DirectoryIdentity) && !PostgresProcess.IsSingleUser(pid);
+        (DirectoryMatch.IsServerIn(pid, _directories, DirectoryIdentity) || _segment?.Includes(pid) == true)
+        && !PostgresProcess.IsSingleUser(pid);
 
     /// <summary>
     /// Returns the PID of the postmaster, or 0 if there is none. Orphaned backends may exist even then.
@@ -117,7 +157,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// </summary>
     internal void CaptureDirectoryIdentity(int pid)
     {
-        var found = DirectoryMatch.GetWorkingDirectoryIdentity(pid);
+        var found = _segment?.Directory ?? DirectoryMatch.GetWorkingDirectoryIdentity(pid);
         if (found != default)
         {
             DirectoryIdentity = found;
@@ -151,7 +191,7 @@ public sealed unsafe class ServerProcesses : IDisposable
         foreach (var pid in terminated)
         {
             // A process that is running now may have reused the PID.
-            if (ProcFs.GetStartTicks(pid) == 0 && _areSignalsAllowed?.Invoke() != false)
+            if (ProcFs.GetStartTicks(pid) == 0 && !ProcFs.IsHidden(pid) && _areSignalsAllowed?.Invoke() != false)
             {
                 PostgresProcess.KillCommands(pid);
             }
@@ -169,7 +209,16 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// </remarks>
     public void Kill()
     {
-        var postmaster = SignalPostmaster(PidFd.SigStop);
+        var found = FindPostmaster();
+        if (ProcFs.IsHidden(found))
+        {
+            // Only the postmaster knows its hidden children. It kills those that ignore the immediate shutdown.
+            _ = Signal(found, PidFd.SigQuit);
+            _ = Signal(found, PidFd.SigCont);
+            return;
+        }
+
+        var postmaster = found != 0 && Signal(found, PidFd.SigStop) ? found : 0;
 
         // SIGSTOP is asynchronous and the postmaster may be in the middle of a fork, so wait until it has stopped.
         for (var i = 0; postmaster != 0 && i < MaxPasses && !ProcFs.IsStoppedOrGone(postmaster); i++)
@@ -182,10 +231,10 @@ public sealed unsafe class ServerProcesses : IDisposable
     }
 
     /// <summary>
-    /// Whether the server has no processes. Two scans are needed, because one scan can miss a child that is forked
-    /// while its parent exits.
+    /// Whether the server is known to have no processes. Two scans are needed, because one scan can miss a child that
+    /// is forked while its parent exits.
     /// </summary>
-    public bool IsEmpty() => Scan().IsEmpty && Scan().IsEmpty;
+    public bool IsEmpty() => Scan().IsEmpty && Scan().IsEmpty && _segment is null && !_hasListingFailed;
 
     /// <summary>
     /// Runs the termination code once, so that it is loaded before it is needed. Call this only on an instance that
@@ -207,6 +256,7 @@ public sealed unsafe class ServerProcesses : IDisposable
         _ = PostgresProcess.FindPostmaster([self, self]);
         PostgresProcess.KillCommands(int.MaxValue); // No process can have this PID.
         DirectoryMatch.WarmUp(self);
+        ServerSegment.WarmUp(self);
         CaptureDirectoryIdentity(self);
         DirectoryIdentity = default;
         var descriptor = PidFd.Open(self);

@@ -49,7 +49,8 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
     public FileDrift Drift { get; init; }
 
-    public bool IsRunning => Process is ServerProcess.Running;
+    /// <summary>Whether a server runs or may run. A failed reading never shows that the server has stopped.</summary>
+    public bool IsRunning => Process is ServerProcess.Running or ServerProcess.Unknown;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>
     public bool? InRecovery => Sql is SqlReading.Answered answered ? answered.InRecovery : null;
@@ -157,6 +158,15 @@ public abstract record ServerProcess
 {
     private ServerProcess() { }
 
+    /// <summary>Distinguishes postmasters: the PID, 0 if none runs, or an impossible PID if it is unknown.</summary>
+    public int GetPostmasterId() =>
+        this switch
+        {
+            Running running => running.Pid,
+            Unknown => int.MaxValue,
+            _ => 0,
+        };
+
     /// <summary>No postmaster is running.</summary>
     /// <param name="Since">When a probe first found no postmaster; null before the first probe.</param>
     public sealed record None(Instant? Since = null) : ServerProcess;
@@ -164,6 +174,11 @@ public abstract record ServerProcess
     /// <summary>The postmaster is running.</summary>
     /// <param name="Since">When this agent started or first saw the postmaster.</param>
     public sealed record Running(int Pid, Instant Since) : ServerProcess;
+
+    /// <summary>
+    /// The shared memory or the socket shows a server, but its processes cannot be identified or signaled.
+    /// </summary>
+    public sealed record Unknown : ServerProcess;
 
     /// <summary>A single-user backend is using the directory. The backend must not be signaled.</summary>
     public sealed record SingleUser(int Pid) : ServerProcess;

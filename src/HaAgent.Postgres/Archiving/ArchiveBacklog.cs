@@ -33,7 +33,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
         lock (_gate)
         {
             _systemIdentifier = ReadDataDirectory()?.SystemIdentifier ?? _systemIdentifier;
-            var saved = KeptWalDirectory.ListWalFiles(SavedDirectory);
+            var saved = ListSaved();
             var names = Kept.List().Union(saved).Order(StringComparer.Ordinal).ToList();
             context.Readings.Update(before => before with { UnarchivedWalFiles = names.Count });
             return names;
@@ -153,8 +153,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
         // pg_rewind overwrites files in place, so a hard link would not protect those that return to pg_wal.
         SaveLocal(needsCopy: name => Kept.IsLinked(name) && !EndsBefore(name, fork), cancellationToken);
         Kept.Create();
-        var shared = KeptWalDirectory
-            .ListWalFiles(SavedDirectory)
+        var shared = ListSaved()
             .FindAll(name => EndsBefore(name, fork) && UnixFileSystem.TryLink(GetSavedPath(name), Kept.GetPath(name)));
         foreach (var name in Kept.List().Except(shared))
         {
@@ -229,10 +228,14 @@ internal sealed class ArchiveBacklog(ServerContext context)
         Kept.Release(name);
     }
 
+    /// <summary>Lists the saved files. Those in an inaccessible directory do not count as saved.</summary>
+    private List<string> ListSaved() =>
+        Directory.Exists(SavedDirectory) ? KeptWalDirectory.ListWalFiles(SavedDirectory) : [];
+
     private void SaveLocal(Func<string, bool> needsCopy, CancellationToken cancellationToken)
     {
         // After an interrupted rewind or creation, pg_wal holds files of another member.
-        if (context.RewindMarker.Exists || context.CreationMarker.Exists || !Directory.Exists(Kept.WalDirectory))
+        if (context.RewindMarker.Exists || context.CreationMarker.Exists || !UnixFileSystem.Exists(Kept.WalDirectory))
         {
             return;
         }
@@ -288,10 +291,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
                 );
             }
 
-            ArchivingLog.Discarded(
-                context.Log,
-                kept.List().Except(KeptWalDirectory.ListWalFiles(SavedDirectory)).Count()
-            );
+            ArchivingLog.Discarded(context.Log, kept.List().Except(ListSaved()).Count());
         }
     }
 

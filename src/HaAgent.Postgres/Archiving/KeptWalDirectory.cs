@@ -25,8 +25,8 @@ internal sealed class KeptWalDirectory(string walDirectory)
     public string DiscardRequest => Root + ".discard";
 
     /// <summary>Returns the names that begin with a timeline ID. The directory may be missing.</summary>
-    public static List<string> ListWalFiles(string? directory, string pattern = "*") =>
-        Directory.Exists(directory)
+    public static List<string> ListWalFiles(string directory, string pattern = "*") =>
+        UnixFileSystem.Exists(directory)
             ? [.. Directory.GetFiles(directory, pattern).Select(path => Path.GetFileName(path)).Where(HasTimeline)]
             : [];
 
@@ -38,7 +38,7 @@ internal sealed class KeptWalDirectory(string walDirectory)
     public IEnumerable<string> ListReady() =>
         ListWalFiles(Path.Combine(walDirectory, StatusDirectory), "*.ready")
             .Select(marker => Path.GetFileNameWithoutExtension(marker))
-            .Where(name => File.Exists(GetServerPath(name)));
+            .Where(name => UnixFileSystem.Exists(GetServerPath(name)));
 
     public bool IsDone(string name) => File.Exists(GetMarker(walDirectory, name, "done"));
 

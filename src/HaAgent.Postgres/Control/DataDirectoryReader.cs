@@ -22,11 +22,14 @@ internal sealed class DataDirectoryReader(
         var path = options.DataDirectory;
         try
         {
-            if (!Directory.Exists(path))
+            if (!UnixFileSystem.Exists(path))
             {
-                return UnixFileSystem.Stat(path) is null
-                    ? new DataDirectory.Empty()
-                    : new DataDirectory.Foreign($"{path} is not a directory");
+                return new DataDirectory.Empty();
+            }
+
+            if (File.Exists(path))
+            {
+                return new DataDirectory.Foreign($"{path} is not a directory");
             }
 
             if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUserId)
@@ -36,7 +39,7 @@ internal sealed class DataDirectoryReader(
                 );
             }
 
-            return File.Exists(Path.Combine(path, PgControlFile.RelativePath))
+            return UnixFileSystem.Exists(Path.Combine(path, PgControlFile.RelativePath))
                 ? ReadInitialized(path)
                 : ReadWithoutControlFile(path);
         }
@@ -55,8 +58,8 @@ internal sealed class DataDirectoryReader(
                 control.SystemIdentifier,
                 control.State,
                 control.Checkpoint,
-                HasStandbySignal: File.Exists(Path.Combine(path, StandbySignal)),
-                HasBackupLabel: File.Exists(Path.Combine(path, BackupLabel)),
+                HasStandbySignal: UnixFileSystem.Exists(Path.Combine(path, StandbySignal)),
+                HasBackupLabel: UnixFileSystem.Exists(Path.Combine(path, BackupLabel)),
                 IsUnfinished: creationMarker.Exists,
                 UnixFileSystem.GetIdentity(path)
             )

@@ -1,3 +1,4 @@
+using HaAgent.Guard.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
@@ -15,11 +16,16 @@ internal sealed class PossibleWriters(string clusterName, SqlReading lastProbe, 
     /// <summary>Returns true unless there is evidence that the server process cannot acknowledge a commit.</summary>
     public bool Includes(ProcEntry process)
     {
+        if (process.Title.Length == 0 && ProcFs.GetState(process.Pid) != 'Z')
+        {
+            return ProcFs.CanSignal(process.Pid); // The title could not be read.
+        }
+
         if (!process.IsChild)
         {
             // A backend has no title until its client sends the startup message. If it was forked before the request,
             // it would still accept that login.
-            return ProcScan.IsFork(process.Pid) && WasStartedBefore(process.Pid, _requestedAt);
+            return ProcFs.IsFork(process.Pid) && WasStartedBefore(process.Pid, _requestedAt);
         }
 
         return !BackendTitle.IsAuxiliary(process.Title, clusterName) && !IsPhysicalWalSender(process.Pid);

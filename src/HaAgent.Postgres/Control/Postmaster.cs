@@ -1,5 +1,6 @@
 using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Processes;
@@ -40,7 +41,7 @@ internal sealed class Postmaster : IDisposable
         _dataDirectory = dataDirectory;
         _events = events;
         _clock = clock;
-        _state = new State(new ServerProcess.None(Instant.Now(clock)), Tracked: null, Task.CompletedTask);
+        _state = new State(new ServerProcess.None(Instant.Now(clock)), Tracked: null, Exit: null);
     }
 
     /// <summary>Raised on an arbitrary thread when a server process is found or has exited.</summary>
@@ -50,9 +51,9 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>
     /// Completes after the tracked process has exited and <see cref="Changed"/> has been raised. Already completed if
-    /// no process is tracked.
+    /// no server runs.
     /// </summary>
-    public Task Exited => _state.ExitTask;
+    public Task Exited => _state.Exit?.Task ?? Task.CompletedTask;
 
     /// <summary>
     /// The number of calls to <see cref="Kill"/>. A start or a promotion reads the count before and after its work. A
@@ -80,7 +81,7 @@ internal sealed class Postmaster : IDisposable
     /// </summary>
     public void AdoptByScan()
     {
-        if (ProcScan.FindPostmaster(FindServerProcesses()) is { } found)
+        if (ProcScan.FindPostmaster(FindServerProcesses() ?? []) is { } found)
         {
             TryTrack(found.Pid, singleUser: false, startedAt: null);
             RecordDirectoryIdentity();
@@ -111,9 +112,9 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>
     /// Tracks the process named in the PID file, if that process really is this directory's postmaster or single-user
-    /// backend. Does not replace a process that is already tracked.
+    /// backend, or else the creator of the shared memory segment. Does not replace a process that is already tracked.
     /// </summary>
-    /// <param name="file">The freshly read PID file, or null if there is none.</param>
+    /// <param name="file">The freshly read PID file, or null if it is missing or unreadable.</param>
     public void Adopt(PostmasterPidFile? file)
     {
         if (file is not null && _state.Tracked is null)
@@ -121,7 +122,43 @@ internal sealed class Postmaster : IDisposable
             TryTrack(file.Pid, file.IsSingleUser, file.StartedAt);
         }
 
+        if (_state.Tracked is null && FindSegment() is { CreatorPid: > 0 } segment)
+        {
+            TryTrack(segment.CreatorPid, singleUser: false, startedAt: null);
+        }
+
         RecordDirectoryIdentity();
+    }
+
+    /// <summary>Whether processes that cannot be found are attached to this directory's shared memory.</summary>
+    /// <remarks>The second lookup rules out a process that has exited during the scan.</remarks>
+    public bool HasUnidentifiedProcesses() =>
+        FindSegment() is { } segment && FindServerProcesses() is null or [] && FindSegment() == segment;
+
+    /// <summary>Records whether a server that cannot be tracked may be running.</summary>
+    /// <param name="expected">The state before the evidence was collected. A newer state is not replaced.</param>
+    public void RecordUntracked(ServerProcess expected, bool mayBeRunning)
+    {
+        State before;
+        lock (_gate)
+        {
+            before = _state;
+            var isUnchanged = mayBeRunning == (before.Process is ServerProcess.Unknown);
+            if (before.Tracked is not null || before.Process != expected || isUnchanged)
+            {
+                return;
+            }
+
+            _state = mayBeRunning
+                ? new State(new ServerProcess.Unknown(), Tracked: null, CreateExitCompletion())
+                : before with
+                {
+                    Process = new ServerProcess.None(Instant.Now(_clock)),
+                };
+        }
+
+        Changed?.Invoke();
+        before.Exit?.TrySetResult();
     }
 
     /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
@@ -173,7 +210,16 @@ internal sealed class Postmaster : IDisposable
     {
         Interlocked.Increment(ref _killCount);
         RecordStopRequest();
-        using var processes = new ServerProcesses(_directories) { DirectoryIdentity = _state.DirectoryIdentity };
+        using var processes = OptionalRead.Run(() => new ServerProcesses(_directories));
+        if (processes is null)
+        {
+            // No file descriptor is left, but the postmaster's handle is open, and the postmaster can end its children.
+            Signal(PidFd.SigQuit);
+            Signal(PidFd.SigCont);
+            return false;
+        }
+
+        processes.DirectoryIdentity = _state.DirectoryIdentity;
         processes.Kill();
 
         // The second scan finds a child that was forked during the first one. A killed process cannot fork.
@@ -184,7 +230,7 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>
     /// Whether any server process matches. Checks the postmaster's children first, which is cheap, and then all
-    /// processes.
+    /// processes. Also true if the server may have processes that cannot be examined.
     /// </summary>
     public bool HasProcess(Predicate<ProcEntry> matches)
     {
@@ -197,7 +243,12 @@ internal sealed class Postmaster : IDisposable
         }
 
         // Backends of a killed postmaster may still be running. Find them by their working directory.
-        return FindServerProcesses().Exists(matches);
+        return FindServerProcesses() switch
+        {
+            null => true,
+            [] => _state.Process is not ServerProcess.None || FindSegment() is not null,
+            var processes => processes.Exists(matches),
+        };
     }
 
     /// <summary>Returns the postmaster's children, or an empty list if there is no postmaster.</summary>
@@ -226,8 +277,14 @@ internal sealed class Postmaster : IDisposable
         }
     }
 
-    private List<ProcEntry> FindServerProcesses() =>
-        ProcScan.FindServerProcesses(_directories, _state.DirectoryIdentity);
+    private static TaskCompletionSource CreateExitCompletion() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Returns the server's processes, or null if <c>/proc</c> cannot be listed.</summary>
+    private List<ProcEntry>? FindServerProcesses() =>
+        OptionalRead.Run(() => ProcScan.FindServerProcesses(_directories, _state.DirectoryIdentity));
+
+    private ServerSegment? FindSegment() => ProcScan.FindSegment(_directories, _state.DirectoryIdentity);
 
     /// <summary>
     /// Records the device and inode of the postmaster's working directory, so that the server's processes are still
@@ -245,6 +302,11 @@ internal sealed class Postmaster : IDisposable
         }
 
         var directory = DirectoryMatch.GetWorkingDirectoryIdentity(tracked.Pid);
+        if (directory == default && FindSegment() is { } segment)
+        {
+            directory = segment.Directory;
+        }
+
         lock (_gate)
         {
             if (ReferenceEquals(_state, state))
@@ -280,7 +342,7 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>Returns whether the process is this directory's postmaster or single-user backend.</summary>
     /// <remarks>
-    /// The working directory and the executable must match. The process's start time should match
+    /// The process must belong to this data directory. The process's start time should match
     /// <paramref name="startedAt"/> from the PID file, but a mismatch does not rule the process out: a change of the
     /// wall clock shifts the computed start time, and overlooking a running primary would be the worse error. After a
     /// mismatch, the process is accepted if a scan of this directory's processes identifies it as the postmaster.
@@ -299,12 +361,12 @@ internal sealed class Postmaster : IDisposable
                 && ProcScan.GetStartTime(pid) is { } actualStart
                 && Math.Abs(actualStart - recordedStart) <= ToleranceSeconds
             )
-            || ProcScan.FindPostmaster(FindServerProcesses())?.Pid == pid;
+            || ProcScan.FindPostmaster(FindServerProcesses() ?? [])?.Pid == pid;
     }
 
     private bool Track(TrackedProcess tracked, ServerProcess process)
     {
-        var exitCompletion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource exitCompletion;
         lock (_gate)
         {
             if (_state.Tracked is not null)
@@ -313,7 +375,11 @@ internal sealed class Postmaster : IDisposable
                 return false;
             }
 
-            _state = new State(process, tracked, exitCompletion.Task);
+            // Code that waits for the exit of an unidentified server continues to wait.
+            exitCompletion = _state is { Process: ServerProcess.Unknown, Exit: { } exit }
+                ? exit
+                : CreateExitCompletion();
+            _state = new State(process, tracked, exitCompletion);
         }
 
         Changed?.Invoke();
@@ -335,7 +401,9 @@ internal sealed class Postmaster : IDisposable
 
         // A backend on a hung disk may remain for hours, so poll less often as time passes.
         var exitedAt = Instant.Now(_clock);
-        while (_state.Process is ServerProcess.Running && KillOrphans() > 0)
+        while (
+            _state.Process is ServerProcess.Running && (KillOrphans() > 0 || FindSegment()?.CreatorPid == tracked.Pid)
+        )
         {
             var isBlocked = Instant.Now(_clock) - exitedAt > OrphanKillTimeout;
             await Task.Delay(isBlocked ? BlockedOrphanPollInterval : OrphanPollInterval, _clock);
@@ -344,7 +412,7 @@ internal sealed class Postmaster : IDisposable
         lock (_gate)
         {
             LastExitedPid = tracked.Pid;
-            _state = new State(new ServerProcess.None(Instant.Now(_clock)), Tracked: null, exitCompletion.Task);
+            _state = new State(new ServerProcess.None(Instant.Now(_clock)), Tracked: null, exitCompletion);
             tracked.Dispose();
         }
 
@@ -372,13 +440,15 @@ internal sealed class Postmaster : IDisposable
     private int KillOrphans()
     {
         var processes = FindServerProcesses();
-        if (processes.Count == 0)
+        if (processes is null or [])
         {
-            return ProcFs.EnumeratePids().Where(IsOrphanedCommand).Count(pid => TryKill(pid, IsOrphanedCommand));
+            return OptionalRead.Run(() =>
+                ProcFs.EnumeratePids().Where(IsOrphanedCommand).Count(pid => TryKill(pid, IsOrphanedCommand))
+            );
         }
 
         var orphans = processes.FindAll(serverProcess =>
-            !IsServerProcess(serverProcess.ParentPid) && (serverProcess.IsChild || ProcScan.IsFork(serverProcess.Pid))
+            !IsServerProcess(serverProcess.ParentPid) && (serverProcess.IsChild || ProcFs.IsFork(serverProcess.Pid))
         );
         orphans.ForEach(KillOrphan);
         return orphans.Count;
@@ -418,7 +488,7 @@ internal sealed class Postmaster : IDisposable
     private sealed record State(
         ServerProcess Process,
         TrackedProcess? Tracked,
-        Task ExitTask,
+        TaskCompletionSource? Exit,
         (long, long) DirectoryIdentity = default
     );
 }

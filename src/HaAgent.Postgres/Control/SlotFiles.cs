@@ -71,7 +71,7 @@ internal sealed class SlotFiles(string dataDirectory)
         [.. from slot in ListDirectories() where ReadField(slot, PersistencyOffset) == 0 select Path.GetFileName(slot)];
 
     private IEnumerable<string> ListDirectories() =>
-        Directory.Exists(_slotsDirectory)
+        UnixFileSystem.Exists(_slotsDirectory)
             ? Directory.GetDirectories(_slotsDirectory).Where(slot => Path.GetExtension(slot) != TemporarySuffix)
             : [];
 
@@ -79,7 +79,7 @@ internal sealed class SlotFiles(string dataDirectory)
     private static uint? ReadField(string slotDirectory, int offset)
     {
         var state = Path.Combine(slotDirectory, StateFileName);
-        var content = File.Exists(state) ? File.ReadAllBytes(state) : [];
+        var content = UnixFileSystem.Exists(state) ? File.ReadAllBytes(state) : [];
         return content.Length >= offset + sizeof(uint) ? BitConverter.ToUInt32(content, offset) : null;
     }
 

@@ -85,6 +85,11 @@ internal static class SocketLocks
         // A running server in another mount namespace may use the same path for its own data directory. That server's
         // lock file is not stale, although it names the local path.
         var pid = Math.Abs(signedPid);
+        if (ProcFs.IsHidden(pid))
+        {
+            return dataDirectoryPaths.Contains(lines[1]);
+        }
+
         var isForeignServer =
             dataDirectoryPaths.Contains(ProcScan.GetWorkingDirectory(pid))
             && !ProcScan.IsServerProcess(pid, dataDirectoryPaths);

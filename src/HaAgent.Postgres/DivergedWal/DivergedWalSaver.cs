@@ -80,7 +80,7 @@ internal sealed class DivergedWalSaver : IDisposable
     {
         // If the rewind marker exists, a rewind or removal of the data directory was interrupted. In that case pg_wal
         // no longer holds the local history, and the WAL was already saved before that operation began.
-        if (Options.MaxSize == 0 || _context.RewindMarker.Exists || !Directory.Exists(WalDirectory))
+        if (Options.MaxSize == 0 || _context.RewindMarker.Exists || !UnixFileSystem.Exists(WalDirectory))
         {
             return null;
         }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Linux;
 
@@ -11,11 +12,17 @@ internal static unsafe class DirectoryAttribute
 {
     private const int MaxValueBytes = 4096;
 
-    /// <summary>Returns the attribute's value, or null if the attribute is not set or cannot be read.</summary>
+    /// <summary>Returns the attribute's value, or null if the attribute is not set or not available.</summary>
+    /// <exception cref="IOException">The file system has reported an error.</exception>
     public static string? Read(string directory, string name)
     {
         var buffer = stackalloc byte[MaxValueBytes];
         var length = Libc.getxattr(directory, GetQualifiedName(name), buffer, MaxValueBytes);
+        if (length < 0 && Marshal.GetLastPInvokeError() is Libc.EIO or Libc.ESTALE or Libc.EUCLEAN)
+        {
+            throw new IOException($"{directory} could not be examined: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+
         return length < 0 ? null : Encoding.UTF8.GetString(buffer, (int)length);
     }
 

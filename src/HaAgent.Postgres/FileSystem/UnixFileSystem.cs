@@ -8,6 +8,21 @@ namespace HaAgent.Postgres.FileSystem;
 /// <summary>File system operations that the .NET base library does not provide.</summary>
 internal static class UnixFileSystem
 {
+    /// <summary>Whether the path exists. <see cref="File.Exists"/> would also return false after an error.</summary>
+    /// <exception cref="IOException">The answer is unknown, as after an I/O error or a denied access.</exception>
+    public static bool Exists(string path)
+    {
+        if (Libc.access(path, Libc.F_OK) == 0)
+        {
+            return true;
+        }
+
+        var error = Marshal.GetLastPInvokeError();
+        return error is Libc.ENOENT or Libc.ENOTDIR
+            ? false
+            : throw new IOException($"{path} could not be examined: {Marshal.GetPInvokeErrorMessage(error)}");
+    }
+
     /// <summary>Whether this process can create files in the directory.</summary>
     public static bool IsDirectoryWritable(string directory) => Libc.access(directory, Libc.W_OK | Libc.X_OK) == 0;
 

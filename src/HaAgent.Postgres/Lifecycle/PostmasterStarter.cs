@@ -46,6 +46,11 @@ internal sealed class PostmasterStarter(
                 return Failed($"a single-user server (pid {singleUser.Pid}) holds the data directory");
             }
 
+            if (context.Postmaster.Process is ServerProcess.Unknown)
+            {
+                return Failed(ServerMonitor.UnidentifiedServer);
+            }
+
             if (context.Postmaster.Process is ServerProcess.Running)
             {
                 return await WaitUntilReadyAsync(readyDeadline, staleFile: null, () => "", cancellationToken);

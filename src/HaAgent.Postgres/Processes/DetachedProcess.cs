@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using HaAgent.Guard.Linux;
 using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
@@ -44,14 +45,14 @@ internal static unsafe class DetachedProcess
         var setsidPid = Spawn(setsidPath, argv, envp, outputFile);
         while (!TryReap(setsidPid))
         {
-            foreach (var pid in ProcScan.FindChildren(setsidPid))
+            foreach (var pid in FindChildren(setsidPid))
             {
                 if (TrackedProcess.TryOpen(pid, events) is not { } process)
                 {
                     continue;
                 }
 
-                if (ProcScan.FindChildren(setsidPid).Contains(pid))
+                if (FindChildren(setsidPid).Contains(pid))
                 {
                     KillAndReap(setsidPid);
                     return process;
@@ -65,6 +66,10 @@ internal static unsafe class DetachedProcess
 
         return null;
     }
+
+    /// <summary>The kernel's list is optional, but it also has a child that <c>hidepid</c> hides from a scan.</summary>
+    private static List<int> FindChildren(int setsidPid) =>
+        ProcFs.ListChildren(setsidPid) is [_, ..] children ? children : ProcScan.FindChildren(setsidPid);
 
     private static bool TryReap(int setsidPid) => Libc.waitpid(setsidPid, status: null, Libc.WNOHANG) != 0;
 

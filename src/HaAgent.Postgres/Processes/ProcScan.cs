@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Processes;
 /// The command line, with spaces between arguments. Each child of the postmaster replaces its command line with a
 /// description of its role.
 /// </param>
-/// <param name="IsSingleUser">Whether the process was started with <c>--single</c>.</param>
+/// <param name="IsSingleUser">Whether the process is a backend without a postmaster, as in initdb.</param>
 internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, bool IsSingleUser = false)
 {
     /// <summary>
@@ -21,7 +21,7 @@ internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, 
     public bool IsChild => Title.StartsWith("postgres: ", StringComparison.Ordinal);
 }
 
-/// <summary>Finds the processes of a data directory by reading only <c>/proc</c>.</summary>
+/// <summary>Finds the processes of a data directory without reading any of its files.</summary>
 /// <remarks>
 /// All PostgreSQL processes use the data directory as their working directory. Archive commands do so too, but they are
 /// not named postgres and are not reported here. The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods
@@ -33,7 +33,7 @@ internal static class ProcScan
 
     /// <summary>
     /// Returns the PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical
-    /// paths).
+    /// paths), or else those that the <see cref="ServerSegment"/> identifies.
     /// </summary>
     /// <param name="directoryIdentity">
     /// The device and inode of the data directory, which identify it even after a rename. Zeros if unknown.
@@ -43,29 +43,32 @@ internal static class ProcScan
         (long, long) directoryIdentity = default
     )
     {
-        var found = new List<ProcEntry>();
         var paths = ToUtf8(directories);
-        foreach (var pid in ProcFs.EnumeratePids())
+        var pids = ProcFs
+            .EnumeratePids()
+            .Where(pid => DirectoryMatch.IsServerIn(pid, paths, directoryIdentity))
+            .ToList();
+        if (pids.Count == 0 && ServerSegment.Find(paths, directoryIdentity) is { } segment)
         {
-            if (DirectoryMatch.IsServerIn(pid, paths, directoryIdentity))
-            {
-                // Match at an argument boundary: a path may contain " --single".
-                var isSingleUser = ProcFs.ReadText(pid, "cmdline").Contains("\0--single", StringComparison.Ordinal);
-                found.Add(new ProcEntry(pid, ProcFs.GetParentPid(pid), GetTitle(pid), isSingleUser));
-            }
+            // With hidepid, /proc does not list the creator.
+            pids.AddRange(ProcFs.EnumeratePids().Union([segment.CreatorPid]).Where(segment.Includes));
         }
 
-        return found;
+        return pids.ConvertAll(pid => new ProcEntry(pid, ProcFs.GetParentPid(pid), GetTitle(pid), IsStandalone(pid)));
     }
 
-    /// <summary>
-    /// Whether the process is a PostgreSQL executable whose working directory is one of <paramref name="directories"/>.
-    /// </summary>
+    /// <summary>Whether <see cref="FindServerProcesses"/> would find the process.</summary>
     public static bool IsServerProcess(
         int pid,
         IReadOnlyCollection<string> directories,
         (long, long) directoryIdentity = default
-    ) => DirectoryMatch.IsServerIn(pid, ToUtf8(directories), directoryIdentity);
+    ) =>
+        DirectoryMatch.IsServerIn(pid, ToUtf8(directories), directoryIdentity)
+        || (ProcFs.IsRestricted(pid) && FindSegment(directories, directoryIdentity)?.Includes(pid) == true);
+
+    /// <inheritdoc cref="ServerSegment.Find"/>
+    public static ServerSegment? FindSegment(IReadOnlyCollection<string> directories, (long, long) directoryIdentity) =>
+        ServerSegment.Find(ToUtf8(directories), directoryIdentity);
 
     /// <summary>Returns the postmaster among <paramref name="processes"/>, or null if there is none.</summary>
     public static ProcEntry? FindPostmaster(List<ProcEntry> processes)
@@ -78,7 +81,7 @@ internal static class ProcScan
                 !process.IsChild
                 && !process.IsSingleUser
                 && !processes.Exists(other => other.Pid == process.ParentPid)
-                && !IsFork(process.Pid)
+                && !ProcFs.IsFork(process.Pid)
             )
             {
                 return process;
@@ -107,19 +110,13 @@ internal static class ProcScan
     /// </summary>
     public static double? GetStartTime(int pid)
     {
-        var boot = File.ReadLines("/proc/stat")
+        var boot = (OptionalRead.Text("/proc/stat") ?? "")
+            .Split('\n')
             .Select(line => line.Split(' '))
             .FirstOrDefault(line => line[0] == "btime");
         return boot is [_, var seconds] && ProcFs.GetStartTicks(pid) is > 0 and var ticks
             ? long.Parse(seconds, CultureInfo.InvariantCulture) + (ticks / TicksPerSecond)
             : null;
-    }
-
-    /// <summary>Whether the process was forked without a following exec, as the children of a postmaster are.</summary>
-    public static bool IsFork(int pid)
-    {
-        const int ForkedWithoutExec = 0x40; // PF_FORKNOEXEC, in field 9 of /proc/PID/stat
-        return (ProcFs.SumStatFields(pid, first: 9) & ForkedWithoutExec) != 0;
     }
 
     /// <summary>
@@ -162,6 +159,9 @@ internal static class ProcScan
     private static long ReadCounter(int pid, string file, string field) =>
         long.TryParse(ProcFs.ReadField(pid, file, field), CultureInfo.InvariantCulture, out var value) ? value : 0;
 
+    private static bool IsStandalone(int pid) =>
+        Array.Exists(ProcFs.ReadList(pid, "cmdline"), argument => argument is "--single" or "--boot" or "--check");
+
     private static byte[][] ToUtf8(IEnumerable<string> paths) => [.. paths.Select(Encoding.UTF8.GetBytes)];
 
     /// <summary>
@@ -201,8 +201,7 @@ internal static class ProcScan
     /// <summary>
     /// Whether the process has exited, or will exit before it executes another instruction of its own.
     /// </summary>
-    public static bool IsKilledOrGone(int pid) =>
-        IsSignalPending(pid, Libc.SIGKILL) ?? !Directory.Exists($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}");
+    public static bool IsKilledOrGone(int pid) => IsSignalPending(pid, Libc.SIGKILL) ?? !ProcFs.CanSignal(pid);
 
     /// <summary>Whether the process has yet to handle a signal that was sent to it; null if that is unknown.</summary>
     public static bool? IsSignalPending(int pid, int signal)

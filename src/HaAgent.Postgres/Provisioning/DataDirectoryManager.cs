@@ -45,7 +45,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         context.RewindMarker.Remove(); // The marker referred to the old contents.
         context.CreationMarker.Write(
             method,
-            tablespaces.Where(path => !Directory.Exists(path) || !Directory.EnumerateFileSystemEntries(path).Any())
+            tablespaces.Where(path => !UnixFileSystem.Exists(path) || !Directory.EnumerateFileSystemEntries(path).Any())
         );
         if (Directory.Exists(directory))
         {
@@ -239,8 +239,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     private bool MayHoldClientData() =>
         context.CreationMarker.ServerHasAcceptedConnections
         || (
-            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false }
-            && File.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
+            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
+            && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
         );
 
     /// <summary>

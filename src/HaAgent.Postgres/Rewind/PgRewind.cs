@@ -65,10 +65,9 @@ internal sealed class PgRewind(
         {
             // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
             // partly overwritten, so the rewind can be retried after an error such as a full disk.
-            return Report(
-                context.RewindMarker.Exists ? RewindOutcome.Interrupted : RewindOutcome.NotStarted,
-                e.Message
-            );
+            // An interruption can lead to the removal of the data, so leave an unreadable marker to the next attempt.
+            var hasStarted = OptionalRead.Run(() => context.RewindMarker.Exists);
+            return Report(hasStarted ? RewindOutcome.Interrupted : RewindOutcome.NotStarted, e.Message);
         }
     }
 

@@ -71,7 +71,7 @@ internal static class TimelineSwitch
         {
             var name = TimelineHistory.GetFileName(new Timeline(id));
             var path = Path.Combine(GetWalDirectory(context), name);
-            if (!File.Exists(path))
+            if (!UnixFileSystem.Exists(path))
             {
                 var rows = await leader.QueryAsync(PostgresQueries.ReadHistoryFile, "pg_wal/" + name);
                 var content = Encoding.UTF8.GetString((byte[])rows[0][0]!);
@@ -83,7 +83,7 @@ internal static class TimelineSwitch
     private static bool CreateFirstSegment(ServerContext context, WalPageReader wal, WalPosition end, Timeline next)
     {
         var path = (wal with { Timeline = next }).GetSegmentPath(end.Lsn.Value);
-        if (!File.Exists(path))
+        if (!UnixFileSystem.Exists(path))
         {
             var length = end.Lsn.Value % wal.Size;
             var shared = (wal with { Timeline = end.Timeline }).ReadBytes(end.Lsn.Value - length, (int)length)

@@ -22,6 +22,23 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
     public Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout) =>
         _thread.TryRunAsync(() => Send(pidFile, timeout), timeout);
 
+    /// <summary>Returns whether the connection is refused. Any other error does not show a stopped server.</summary>
+    public static async Task<bool> IsRefusedAsync(PostmasterPidFile pidFile, TimeSpan timeout, TimeProvider clock)
+    {
+        try
+        {
+            var endpoint = GetEndpoint(pidFile);
+            using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+            using var cancellation = new CancellationTokenSource(timeout, clock);
+            await socket.ConnectAsync(endpoint, cancellation.Token);
+            return false;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return e is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+        }
+    }
+
     public void Dispose() => _thread.Dispose();
 
     private static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Linux;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
@@ -195,7 +196,8 @@ internal sealed class ServerContext : IDisposable
         string applicationName = PostgresConnections.ApplicationName
     )
     {
-        var pidFile = PostmasterPidFile.TryRead(DataDirectory);
+        // Without the file, the configured address is used.
+        var pidFile = OptionalRead.Run(() => PostmasterPidFile.TryRead(DataDirectory));
         var source = Connections.GetLocalSessionSource(pidFile, applicationName, statementTimeoutMs: 0, database);
         return ConnectAsync(source, timeout, cancellationToken);
     }

@@ -1,3 +1,4 @@
+using HaAgent.Linux;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Control;
@@ -15,6 +16,9 @@ namespace HaAgent.Postgres.Runtime;
 /// </summary>
 internal sealed class ServerMonitor : IAsyncDisposable
 {
+    public const string UnidentifiedServer =
+        "PostgreSQL runs in the data directory, but the agent cannot find its processes, and so can neither stop nor promote it. Stop it by hand, and let the agent start it";
+
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan OnDemandProbeTimeout = TimeSpan.FromSeconds(1);
@@ -30,6 +34,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private readonly NextRecordReader _nextRecord;
     private readonly PostgresProbe _heartbeatProbe;
     private readonly PostgresProbe _onDemandProbe;
+    private readonly LockFileOwnerProbe _lockFileOwner;
     private readonly ProbeRateLimiter _rateLimiter = new();
     private readonly StartupProgressTracker _startup = new();
     private readonly Lock _gate = new();
@@ -53,18 +58,21 @@ internal sealed class ServerMonitor : IAsyncDisposable
             context.Clock
         );
 
-        // Both probes share one tracker, so that they report the same timeline.
+        // The probes share one tracker, so that they report the same timeline.
         var timelines = new ReplicaTimelineTracker(
             new ReplayTimelineQuery(context.Connections, context.Clock),
             context.Clock
         );
-        _heartbeatProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
-        _onDemandProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
+        _heartbeatProbe = CreateProbe();
+        _onDemandProbe = CreateProbe();
+        _lockFileOwner = new LockFileOwnerProbe(context, CreateProbe);
         context.Postmaster.Changed += OnProcessChanged;
 
         // The server's state before the agent started is unknown. Publish the initial process state, which assumes that
         // the server has only just stopped.
         context.Readings.Update(before => before with { Process = context.Postmaster.Process });
+
+        PostgresProbe CreateProbe() => new(context.Connections, loginFailures, timelines, context.Clock);
     }
 
     /// <summary>The PID file as it was last read; null if there was none.</summary>
@@ -184,7 +192,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 return before;
             }
 
-            var reason = process is ServerProcess.Running ? "not probed yet" : "PostgreSQL is not running";
+            var reason = process is ServerProcess.Running or ServerProcess.Unknown
+                ? "not probed yet"
+                : "PostgreSQL is not running";
             return before with
             {
                 Process = process,
@@ -197,6 +207,10 @@ internal sealed class ServerMonitor : IAsyncDisposable
         if (process is ServerProcess.Running running)
         {
             PgLog.Running(_context.PostmasterLog, running.Pid);
+        }
+        else if (process is ServerProcess.Unknown)
+        {
+            _context.Warn(UnidentifiedServer);
         }
         else if (process is ServerProcess.None)
         {
@@ -234,11 +248,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
     /// <summary>Probes the server, and repeats the probe if it may have used a connection that a crash broke.</summary>
     private async Task<(SqlReading Reading, int Version)> QueryAsync(
         PostgresProbe probe,
-        ServerProcess.Running server,
+        ServerProcess server,
         TimeSpan timeout
     )
     {
-        if (await IsAboutToListenAsync(server))
+        if (server is ServerProcess.Running running && await IsAboutToListenAsync(running))
         {
             return (new SqlReading.Unknown("PostgreSQL does not listen yet"), 0);
         }
@@ -248,6 +262,12 @@ internal sealed class ServerMonitor : IAsyncDisposable
         if (result.Reading is SqlReading.Unknown && _childCrashes.HasCrashed(server))
         {
             result = await probe.ProbeAsync(_pidFile, server, deadline);
+        }
+
+        // A standby that cannot be promoted must not appear as a candidate.
+        if (server is ServerProcess.Unknown && result.Reading is not SqlReading.Answered { InRecovery: false })
+        {
+            return (new SqlReading.Unknown(UnidentifiedServer), result.Version);
         }
 
         return (await _nextRecord.AddToAsync(result.Reading), result.Version);
@@ -318,14 +338,15 @@ internal sealed class ServerMonitor : IAsyncDisposable
             await diskPoll;
         }
 
-        if (_context.Postmaster.Process is ServerProcess.Running running)
+        var process = _context.Postmaster.Process;
+        if (process is ServerProcess.Running or ServerProcess.Unknown)
         {
             // The password file may be on another file system, whose hang must block neither the poll nor the disk
             // thread.
             _fileComparison = _fileComparison.IsCompleted && !_isQueryOnly ? Task.Run(CompareFiles) : _fileComparison;
-            var (sql, version) = await QueryAsync(_heartbeatProbe, running, HeartbeatTimeout);
+            var (sql, version) = await QueryAsync(_heartbeatProbe, process, HeartbeatTimeout);
             _context.Readings.UpdateSql(sql, version);
-            if (sql is SqlReading.Answered { InRecovery: false })
+            if (sql is SqlReading.Answered { InRecovery: false } && process is ServerProcess.Running running)
             {
                 _childCrashes.Watch(running);
                 _context.Sessions.LeaveSlotDatabases();
@@ -411,11 +432,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             // WAL.
             var (realPath, directory, pidFile) = await _context.Disk.RunAsync(
                 () =>
-                    (
-                        UnixFileSystem.GetRealPath(_context.DataDirectory),
-                        ReadDirectory(process),
-                        PostmasterPidFile.TryRead(_context.DataDirectory)
-                    ),
+                    (UnixFileSystem.GetRealPath(_context.DataDirectory), ReadDirectory(process), ReadPidFile(process)),
                 DiskTimeout
             );
             if (realPath is not null)
@@ -424,7 +441,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             }
 
             _pidFile = pidFile;
-            _context.Postmaster.Adopt(pidFile);
+            await FindServerAsync();
             _context.Readings.Update(before =>
                 before with
                 {
@@ -440,8 +457,36 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            await FindServerAsync();
             PublishUnreadable(e.Message);
         }
+    }
+
+    /// <summary>A tracked server does not depend on the file, so an error does not make its data unreadable.</summary>
+    private PostmasterPidFile? ReadPidFile(ServerProcess process) =>
+        process is ServerProcess.Running
+            ? OptionalRead.Run(() => PostmasterPidFile.TryRead(_context.DataDirectory))
+            : PostmasterPidFile.TryRead(_context.DataDirectory);
+
+    /// <summary>Adopts a server that this agent has not started, or records that one may be running.</summary>
+    private async Task FindServerAsync()
+    {
+        var postmaster = _context.Postmaster;
+        postmaster.Adopt(_pidFile);
+        var process = postmaster.Process;
+        if (process is not (ServerProcess.None or ServerProcess.Unknown))
+        {
+            return;
+        }
+
+        var mayBeRunning = postmaster.HasUnidentifiedProcesses() || await _lockFileOwner.MayBeRunningAsync(_pidFile);
+        if (mayBeRunning)
+        {
+            // A server in a nested PID namespace is visible, but under another PID than the one in its file.
+            postmaster.AdoptByScan();
+        }
+
+        postmaster.RecordUntracked(process, mayBeRunning);
     }
 
     private DataDirectory ReadDirectory(ServerProcess process)
@@ -518,13 +563,14 @@ internal sealed class ServerMonitor : IAsyncDisposable
             _nextProbe = null;
         }
 
-        if (_context.Postmaster.Process is not ServerProcess.Running running)
+        var process = _context.Postmaster.Process;
+        if (process is not (ServerProcess.Running or ServerProcess.Unknown))
         {
             return new SqlReading.Unknown("PostgreSQL is not running");
         }
 
         _rateLimiter.RecordProbe(_context.Now);
-        var (sql, version) = await QueryAsync(_onDemandProbe, running, OnDemandProbeTimeout);
+        var (sql, version) = await QueryAsync(_onDemandProbe, process, OnDemandProbeTimeout);
         _context.Readings.UpdateSql(sql, version);
         return sql;
     }

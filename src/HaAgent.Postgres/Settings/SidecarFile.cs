@@ -23,13 +23,17 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
                 $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
             );
 
-    public bool Exists => File.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
+    /// <exception cref="IOException">The answer is unknown.</exception>
+    public bool Exists =>
+        UnixFileSystem.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
 
     /// <summary>
     /// Returns the file's content. Falls back to the extended attribute, and returns null if neither exists.
     /// </summary>
     public string? Read() =>
-        File.Exists(Location) ? File.ReadAllText(Location) : DirectoryAttribute.Read(options.DataDirectory, name);
+        UnixFileSystem.Exists(Location)
+            ? File.ReadAllText(Location)
+            : DirectoryAttribute.Read(options.DataDirectory, name);
 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void Write(string content)
@@ -43,7 +47,7 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
 
     public void Remove()
     {
-        if (File.Exists(Location))
+        if (UnixFileSystem.Exists(Location))
         {
             File.Delete(Location);
             UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(Location)!);

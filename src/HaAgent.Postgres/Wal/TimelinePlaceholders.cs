@@ -37,7 +37,7 @@ internal static class TimelinePlaceholders
         for (var taken = current.Value + 1; taken < next.Value; taken++)
         {
             var path = GetPath(dataDirectory, new Timeline(taken));
-            if (!File.Exists(path))
+            if (!UnixFileSystem.Exists(path))
             {
                 AtomicFile.WriteData(
                     path,

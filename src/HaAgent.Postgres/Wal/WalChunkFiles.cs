@@ -56,7 +56,7 @@ internal static class WalChunkFiles
         }
 
         var path = wal.GetSegmentPath(first);
-        if (!File.Exists(path))
+        if (!UnixFileSystem.Exists(path))
         {
             CreateSegment(wal, path, AtomicFile.GetDefaultMode(path, dataDirectory), content: []);
         }

@@ -34,8 +34,9 @@ internal static class CallbackPlanner
         // could not report the stop. Assume that the callback scripts still consider this host the primary, because
         // they may have left a virtual IP address here.
         reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
-        if (view.Sql() is { } sql && view.Postgres.Process is ServerProcess.Running { Pid: var pid })
+        if (view.Sql() is { } sql)
         {
+            var pid = view.Postgres.Process.GetPostmasterId();
             if (sql.InRecovery)
             {
                 return PlanForRunningServer(

@@ -65,6 +65,7 @@ public partial class LibcAbiTests
         [
             .. Describe<PollFd>("pollfd", "fd events revents"),
             .. Describe<ResourceLimit>("rlimit", "rlim_cur rlim_max"),
+            .. Describe<SharedMemoryStatus>("shmid_ds", "shm_perm.__key shm_perm.uid shm_cpid shm_nattch"),
             .. Describe<TimeSpec>("timespec", "tv_sec tv_nsec"),
             .. Describe<StatVfsBuffer>("statvfs", "f_frsize f_blocks f_bfree f_bavail f_files f_favail f_flag"),
             .. Describe<StatxBuffer>(

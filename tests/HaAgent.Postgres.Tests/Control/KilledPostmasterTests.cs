@@ -105,9 +105,9 @@ public class KilledPostmasterTests
     public async Task DistinguishesPostmasterFromForkedChildren()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        Assert.False(ProcScan.IsFork(a.Pid));
+        Assert.False(ProcFs.IsFork(a.Pid));
         // A short-lived child may exit before it is checked.
-        Assert.All(ProcScan.FindChildren(a.Pid), child => Assert.True(ProcScan.IsFork(child) || !IsRunning(a, child)));
+        Assert.All(ProcScan.FindChildren(a.Pid), child => Assert.True(ProcFs.IsFork(child) || !IsRunning(a, child)));
     }
 
     [Fact]

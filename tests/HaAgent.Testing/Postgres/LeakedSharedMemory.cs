@@ -25,7 +25,7 @@ internal static class LeakedSharedMemory
             if (columns is [_, var id, _, HeaderBytes, var pid, _, "0", ..] && !Directory.Exists($"/proc/{pid}"))
             {
                 // The call fails harmlessly for a segment of another user.
-                _ = Libc.shmctl(int.Parse(id, CultureInfo.InvariantCulture), Libc.IPC_RMID, buffer: 0);
+                _ = Libc.shmctl(int.Parse(id, CultureInfo.InvariantCulture), Libc.IPC_RMID, out _);
             }
         }
     }
