@@ -1,4 +1,3 @@
-using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
@@ -46,7 +45,7 @@ internal sealed class CallbackChecker(SimCluster cluster)
         var callback = _pendingCallbacks.Remove(node, out var pending) ? pending : null;
         var notified =
             _lastNotified.GetValueOrDefault(node) is { } before && before.Agent == node.Agent ? before : null;
-        var pid = status.Postgres is { Process: ServerProcess.Running running, IsKilled: false } ? running.Pid : 0;
+        var pid = status.Postgres.IsKilled ? 0 : status.Postgres.Process.GetPostmasterId();
         if (GetPublishedRole(status) is { } role && (notified?.Role, notified?.Pid) != (role, pid))
         {
             if (callback?.Role != role || callback.Kind == CallbackKind.OnStop)

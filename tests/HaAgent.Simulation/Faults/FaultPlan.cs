@@ -19,7 +19,13 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         .. OperatorFaults.All,
     ];
 
-    public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All, .. ServiceFaults.All];
+    public static readonly ImmutableArray<FaultKind> Kinds =
+    [
+        .. Ordinary,
+        .. RollbackFaults.All,
+        .. ServiceFaults.All,
+        FailedReadings.Kind,
+    ];
 
     /// <summary>Returns true if the seed's history includes rollback faults.</summary>
     public static bool HasRollbacks(ulong seed) => SimRandom.Create(seed, "has rollbacks").NextBool(0.25);
@@ -42,9 +48,12 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
             plan = plan.WithFaults(ServiceFaults.All, SimRandom.Create(seed, "service faults"), from, to);
         }
 
-        return HasRollbacks(seed)
-            ? plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to)
-            : plan;
+        if (HasRollbacks(seed))
+        {
+            plan = plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to);
+        }
+
+        return new([.. plan.Faults.Concat(FailedReadings.Plan(seed, from, to)).OrderBy(fault => fault.At)]);
     }
 
     /// <summary>

@@ -65,6 +65,12 @@ internal sealed class SimServerInstance
 
     public bool IsAlive => !Postmaster.IsDead || !Backends.IsDead;
 
+    /// <summary>While true, the agent's polls of the data directory fail.</summary>
+    public bool AreFilesUnreadable { get; set; }
+
+    /// <summary>While true, an agent that has not identified the postmaster yet cannot do so.</summary>
+    public bool IsUnidentifiable { get; set; }
+
     private SimDirectory Directory => Server.Directory;
 
     /// <summary>The replay LSN.</summary>

@@ -150,6 +150,12 @@ internal sealed class SimAdapterContext
     /// </summary>
     public void AdoptRunningServer()
     {
+        if (Process is ServerProcess.Unknown && _monitoredInstance is { IsUnidentifiable: false } identified)
+        {
+            Process = new ServerProcess.Running(identified.Pid, Now);
+            ProcessChanged?.Invoke();
+        }
+
         if (_monitoredInstance is null && _singleUserProcess is null)
         {
             if (Server.Instance is { Postmaster.IsDead: false } instance)
@@ -177,7 +183,9 @@ internal sealed class SimAdapterContext
     private void Monitor(SimServerInstance instance)
     {
         _monitoredInstance = instance;
-        Process = new ServerProcess.Running(instance.Pid, Now);
+        Process = instance.IsUnidentifiable
+            ? new ServerProcess.Unknown()
+            : new ServerProcess.Running(instance.Pid, Now);
         instance.Postmaster.Died += () => Agent.After(TimeSpan.FromTicks(500), () => KillOrphanedBackends(instance));
         ProcessChanged?.Invoke();
     }

@@ -133,8 +133,12 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken) =>
         throw new NotSupportedException("Standby clusters are not simulated.");
 
+    /// <remarks>
+    /// Unlike the real adapter, this one reaches an unidentified server. A server that cannot be stopped is a
+    /// documented limitation.
+    /// </remarks>
     public bool Signal(StopMode mode) =>
-        _context.Process is ServerProcess.Running && _context.Server.Signal(mode, "agent");
+        _context.MonitoredInstance is not null && _context.Server.Signal(mode, "agent");
 
     public void Kill()
     {
@@ -155,7 +159,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>
         _context.WaitUntilAsync(
-            () => _context.Process is ServerProcess.Running ? null : true,
+            () => _context.MonitoredInstance is not null ? null : true,
             deadline,
             cancellationToken
         );
@@ -190,7 +194,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
                 return true;
             }
 
-            return _context.Process is ServerProcess.Running ? null : false;
+            return _context.MonitoredInstance is not null ? null : false;
         }
     }
 

@@ -208,6 +208,11 @@ internal sealed class SimServerMonitor
 
     private DataDirectory ReadDirectory()
     {
+        if (_context.Server.Instance is { AreFilesUnreadable: true })
+        {
+            return new DataDirectory.Unreadable("too many open files");
+        }
+
         var isStopped = _context.Server is { Instance: null, Tool: null or { Process.IsDead: true } };
         var reading = _context.Directory.Read(withWalEnd: isStopped);
         return isStopped || _watchedPrimary is { IsRecoveringFromPanic: true, IsAlive: true }

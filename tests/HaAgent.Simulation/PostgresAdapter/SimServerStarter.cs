@@ -29,6 +29,8 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
         {
             case ServerProcess.SingleUser:
                 return Failed("a single-user server holds the data directory");
+            case ServerProcess.Unknown:
+                return Failed("an unidentified server runs in the data directory");
             case ServerProcess.Running:
                 return await WaitUntilReadyAsync(readyDeadline, cancellationToken).ConfigureAwait(false);
         }

@@ -62,6 +62,13 @@ internal sealed partial class ScenarioRunner
         (@"an operator allows (\w+) to lose WAL", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.WalVolume.IsLossAllowed = true
         ),
+        (@"(\w+)'s local readings fail", (runner, groups) =>
+        {
+            var server = runner.GetNode(groups[1].Value).Server.Instance
+                ?? throw new ScenarioException("it is not running");
+            server.AreFilesUnreadable = true;
+            server.IsUnidentifiable = true;
+        }),
         (@"(\w+)'s tables cannot grow", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.IsDiskNearlyFull = true
         ),
