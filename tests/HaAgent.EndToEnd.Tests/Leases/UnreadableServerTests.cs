@@ -79,8 +79,10 @@ public class UnreadableServerTests : ClusterTestBase
     private async Task ResumeWithPrimaryAsync(TestNode leader)
     {
         await Eventually.HoldsAsync("the agent reports its primary", LongTimeout, async () =>
-            (await leader.Rest.GetAsync("/primary")).StatusCode == 200
+            (await leader.Rest.GetAsync("/health")).StatusCode == 200
+            && (await leader.Rest.GetAsync("/primary")).StatusCode == 200
         );
         (await Cluster.Ctl.RunAsync(["resume", "--wait"])).EnsureSuccess();
+        Assert.Equal(leader, await Cluster.WaitForLeaderAsync(ShortTimeout));
     }
 }
