@@ -48,7 +48,10 @@ public abstract class DcsContractTests
 
             await WriteAsync(a, DcsRecord.Config, "{}");
             await a.AcquireAsync(null, Deadline, Cancellation);
-            await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            await a.WriteMemberAsync("""{"role":"primary","timeline":3}""", Deadline, Cancellation);
+            var earlier = new DeposedPrimary(new("c"), new(2), "7710413840860529352", Successor: new("a"));
+            await WriteAsync(a, DcsRecord.Initialize, earlier.SystemIdentifier);
+            await WriteAsync(a, DcsRecord.Deposed, DeposedRecord.Write([earlier]));
             await WriteAsync(b, DcsRecord.Challenge, "b");
             Assert.True(await takeover.RefreshAsync(Deadline, Cancellation));
             var basis = GetLatest(b);
@@ -68,6 +71,12 @@ public abstract class DcsContractTests
                 isDeposed ? WriteOutcome.Conflict : WriteOutcome.Written,
                 await WriteWhileLeadingAsync(a, "a", after.Sync.Version)
             );
+
+            // The record outlasts the successor's lock.
+            await b.ReleaseAsync(Deadline, Cancellation);
+            var latest = new DeposedPrimary(new("a"), new(3), earlier.SystemIdentifier, Successor: new("b"));
+            DeposedPrimary[] expected = isDeposed ? [earlier, latest] : [earlier];
+            Assert.Equal(expected, (await ReadFreshAsync(a)).Deposed.ToArray());
         });
 
     [Fact]

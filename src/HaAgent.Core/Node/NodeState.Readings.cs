@@ -394,19 +394,13 @@ public sealed partial record NodeState
         return this with { WalSenders = view.Sql() is { } sql ? senders.WithProbe(sql) : senders };
     }
 
-    /// <summary>After an early takeover, <c>/sync</c> names the old leader until this node writes it.</summary>
-    private NodeName GetDeposedLeader(NodeView view) =>
-        Leadership.Origin == LockOrigin.EarlyTakeover && view.Cluster is { } cluster
-            ? cluster.Sync.Leader
-            : NodeName.None;
-
     /// <summary>Tracks how much WAL each standby has confirmed.</summary>
     private NodeState TrackStandbyProgress(NodeView view) =>
         view.Sql() switch
         {
             { } sql when view.Settings.Sync.IsOn => this with
             {
-                Replication = UpdateDistrustedStandbys(Replication.WithProbe(sql, GetDeposedLeader(view)), view, sql),
+                Replication = UpdateDistrustedStandbys(Replication.WithProbe(sql, view.Cluster?.DeposedLeader ?? default), view, sql),
             },
             null when view.IsRunning() => this,
             _ => this with { Replication = Replication.Reset() },

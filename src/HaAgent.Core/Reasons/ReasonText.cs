@@ -37,7 +37,7 @@ public static class ReasonText
             LockHeldByOtherMember =>
                 $"demoting self because I do not have the lock and I was a leader: {facts.Node} has it",
             ReplacedByEarlyTakeover =>
-                $"fencing: {facts.Node} has been the primary on a newer timeline, so this server may lack commits",
+                $"{facts.Node} has deposed this primary in an early takeover, so it may lack commits and can run again only as a standby",
             LeaderKeyMissing => "demoted self because failed to update leader lock in DCS: the key is gone",
             LeaseTooShortToStart =>
                 $"not starting as primary: the lease was not renewed in time and {DescribeExpiry(facts.Deadline, now)}",

@@ -54,6 +54,7 @@ internal static class ClusterStateParser
                 : TimelineNumbers.None,
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
             ChallengeVersion = Find(DcsKeys.Challenge)?.Version ?? DcsVersion.Absent,
+            Deposed = DeposedRecord.Read(Find(DcsKeys.Deposed), last.Deposed, problems),
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
             Operations = ReadOperations(Find, last.Operations, problems),

@@ -34,6 +34,7 @@ public sealed class DcsKeys
     internal const string LastingState = "haagent/state";
     internal const string Backup = "haagent/backup";
     internal const string Challenge = "haagent/challenge";
+    internal const string Deposed = "haagent/deposed";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
@@ -85,6 +86,7 @@ public sealed class DcsKeys
             DcsRecord.LastingState => LastingState,
             DcsRecord.Backup => Backup,
             DcsRecord.Challenge => Challenge,
+            DcsRecord.Deposed => Deposed,
             DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };

@@ -165,6 +165,7 @@ internal static class Waits
             RuleFailed => new WaitEnd.Action("the rules are evaluated again"),
 
             PauseNotRunning
+            or ReplacedByEarlyTakeover
             or PauseReplica
             or PausePrimaryWithoutLock
             or PauseWaitingToPromote

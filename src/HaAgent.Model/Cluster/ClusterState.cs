@@ -73,6 +73,9 @@ public sealed record ClusterState
     /// </summary>
     public DcsVersion ChallengeVersion { get; init; }
 
+    /// <summary>The primaries in <c>/haagent/deposed</c>, oldest first.</summary>
+    public ImmutableArray<DeposedPrimary> Deposed { get; init; } = [];
+
     /// <summary>The connection poolers that a leader has paused; null if the key is absent or unreadable.</summary>
     public PoolerPause? PoolerPause { get; init; }
 
@@ -117,6 +120,9 @@ public sealed record ClusterState
             _ => Timeline.Unknown,
         };
 
+    /// <summary>The last primary if an early takeover has deposed it; otherwise none.</summary>
+    public NodeName DeposedLeader => FindDeposed(Initialize, LastPrimaryTimeline)?.Member ?? NodeName.None;
+
     public NodeName LeaderName => Leader?.Name ?? NodeName.None;
 
     public bool IsUnlocked => Leader is null;
@@ -130,6 +136,10 @@ public sealed record ClusterState
     public IEnumerable<string> GetAbsentFailsafeMembers() =>
         Failsafe?.Keys.Where(name => FindMember(new(name)) is not { IsActivePrimary: false, IsUnreadable: false })
         ?? [];
+
+    /// <summary>Returns the primary of a timeline if an early takeover has deposed it; otherwise null.</summary>
+    public DeposedPrimary? FindDeposed(string? systemIdentifier, Timeline timeline) =>
+        Deposed.LastOrDefault(entry => entry.SystemIdentifier == systemIdentifier && entry.Timeline == timeline);
 
     public Member? FindMember(NodeName name)
     {

@@ -60,6 +60,7 @@ public enum DcsRecord
     LastingState,
     Backup,
     Challenge,
+    Deposed,
 
     /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
     Leader,

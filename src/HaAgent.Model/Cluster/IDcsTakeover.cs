@@ -14,6 +14,7 @@ public interface IDcsTakeover
 
     /// <summary>
     /// Takes the leader lock from its holder, and removes the holder's member key as the end of its lease would.
+    /// The same write adds the holder to <see cref="ClusterState.Deposed"/>.
     /// </summary>
     /// <param name="basis">
     /// The snapshot of the decision. The request fails if the leader key, <c>/sync</c> or the challenge has changed

@@ -126,11 +126,22 @@ internal sealed class DcsEffects(
         });
 
     public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
-        StartWrite("initialize", () =>
-            write.KeyExists
-                ? WriteAsync(view, DcsRecord.Initialize, write.SystemIdentifier, expected: null)
-                : CreateInitializeAsync(view, write.SystemIdentifier)
-        );
+        StartWrite("initialize", async () =>
+        {
+            // A cluster that is bootstrapped from a backup can repeat the identifier and the timelines of the old one.
+            if (view is { State.Procedure: Bootstrap, Cluster.Deposed.IsEmpty: false })
+            {
+                var outcome = await DeleteAsync(view, DcsRecord.Deposed, expected: null);
+                if (outcome != WriteOutcome.Written)
+                {
+                    return outcome;
+                }
+            }
+
+            return write.KeyExists
+                ? await WriteAsync(view, DcsRecord.Initialize, write.SystemIdentifier, expected: null)
+                : await CreateInitializeAsync(view, write.SystemIdentifier);
+        });
 
     /// <summary>
     /// Deletes the initialize key, but only if the key still has the version that this node has seen. If an earlier

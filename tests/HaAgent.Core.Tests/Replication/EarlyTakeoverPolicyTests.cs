@@ -3,7 +3,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
-using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Decisions;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
@@ -183,15 +182,16 @@ public class EarlyTakeoverPolicyTests
     }
 
     [Theory]
-    [InlineData(LockOrigin.Election, new[] { "b", "c" })]
-    [InlineData(LockOrigin.EarlyTakeover, new[] { "c" })]
-    public void NewPrimary_DoesNotWaitForDeposedLeaderToConnect(LockOrigin origin, string[] expected)
+    [InlineData(1, new[] { "b", "c" })]
+    [InlineData(2, new[] { "c" })]
+    public void NewPrimary_DoesNotWaitForDeposedLeaderToConnect(uint deposedOn, string[] expected)
     {
         var view = Given
             .Primary()
             .WithSyncStandbys(0, "a", "c")
             .WithCluster(c => c with { Sync = c.Sync with { Leader = new("b") } })
-            .WithState(s => s.Apply(new LockAttemptStarted(origin)))
+            .WithCluster(c => c with { Status = c.Status with { Timeline = new(2) } })
+            .WithCluster(c => c with { Deposed = [new(new("b"), new(deposedOn), Given.SystemId, new("a"))] })
             .Build();
         var sql = (SqlReading.Answered)view.Postgres.Sql with { SynchronousStandbyNames = "2 (b,c)", WalSenders = [] };
 

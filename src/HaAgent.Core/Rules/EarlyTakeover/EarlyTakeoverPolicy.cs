@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Lease;
@@ -90,27 +91,16 @@ internal static class EarlyTakeoverPolicy
         && suspicion.First.Leader == view.Self
         && view.Authority is not (WriteAuthority.FailsafePromises or WriteAuthority.Pause);
 
-    /// <summary>Returns the member that has led on a newer timeline than this running primary has, or null.</summary>
-    /// <remarks>
-    /// A primary that was cut off during a takeover never sees its successor in the leader key if an operator has
-    /// written the old name there in the meantime. The timeline is compared so that a manual edit of <c>/sync</c> does
-    /// not fence a healthy primary.
-    /// </remarks>
-    public static NodeName? FindSuccessor(NodeView view)
+    /// <summary>Checks that no takeover has deposed this member as the primary of its current timeline.</summary>
+    public static Reason? CheckDeposed(NodeView view)
     {
-        if (
-            view.Settings.EarlyTakeover != EarlyTakeoverMode.On
-            || view.Sql() is not { InRecovery: false } sql
-            || view.Cluster is not { Sync: { IsActive: true, IsUnreadable: false } sync } cluster
-        )
-        {
-            return null;
-        }
-
-        // Only a synchronous standby takes over. If this timeline never had one, the keys are older than this primary,
-        // as after a bootstrap over the keys of an earlier cluster or after a manual promotion.
-        var hadStandby = view.State.Data.Record.Acknowledged.Timeline == sql.Timeline;
-        return hadStandby && sync.Leader != view.Self && cluster.HighestTimeline > sql.Timeline ? sync.Leader : null;
+        // After a promotion, the control file shows the previous timeline until the first checkpoint.
+        var record = view.State.Data.Record;
+        var timeline = view.Sql()?.Timeline ?? Timeline.Max(view.GetDirectoryTimeline(), record.HighestPosition.Timeline);
+        var systemId = view.Directory()?.SystemIdentifier ?? record.SystemIdentifier;
+        return view.State.Dcs.Last?.FindDeposed(systemId, timeline) is { } deposed && deposed.Member == view.Self
+            ? new Reason(ReasonId.ReplacedByEarlyTakeover, new Facts { Node = deposed.Successor })
+            : null;
     }
 
     /// <summary>

@@ -39,11 +39,7 @@ internal static class FencingRules
             FenceIfWalPositionRegressed
         ),
         Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
-        Rule.Automatic(
-            "F35",
-            "Fence a primary that an early takeover has replaced, even if the leader key has its name again.",
-            FenceIfReplaced
-        ),
+        new("F36", "Fence a primary that an early takeover has deposed, even during a pause.", FenceIfDeposed),
         Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
         Rule.Automatic(
             "F45",
@@ -118,10 +114,12 @@ internal static class FencingRules
         return new Fence(view.At, new Reason(ReasonId.LockHeldByOtherMember, new Facts { Node = view.LeaderName() }));
     }
 
-    private static Decision? FenceIfReplaced(NodeView view) =>
-        IsSubjectToFencing(view) && EarlyTakeoverPolicy.FindSuccessor(view) is { } successor
-            ? new Fence(view.At, new Reason(ReasonId.ReplacedByEarlyTakeover, new Facts { Node = successor }))
-            : null;
+    private static Decision? FenceIfDeposed(NodeView view)
+    {
+        // A deposed member may win a later election, because its promotion starts a new timeline.
+        var continuesTimeline = IsSubjectToFencing(view) && !view.IsReplica() && !view.State.Server.IsPromotionIssued;
+        return continuesTimeline && EarlyTakeoverPolicy.CheckDeposed(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
 
     private static Decision? FenceIfLeaderKeyGone(NodeView view)
     {

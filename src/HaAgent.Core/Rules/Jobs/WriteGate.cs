@@ -207,10 +207,10 @@ internal static class WriteGate
 
     /// <summary>
     /// Checks that the cluster has no newer timeline. A start as primary continues the local timeline, which is wrong
-    /// if another member has been promoted in the meantime.
+    /// if another member has been promoted in the meantime, or has taken over and is about to be promoted.
     /// </summary>
     private static Reason? CheckTimeline(NodeView view) =>
-        Eligibility.CheckTimeline(
+        EarlyTakeoverPolicy.CheckDeposed(view) ?? Eligibility.CheckTimeline(
             view.GetDirectoryTimeline(),
             Timeline.Max(Eligibility.GetNewestTimeline(view), view.Cluster?.ClusterTimeline ?? default)
         );

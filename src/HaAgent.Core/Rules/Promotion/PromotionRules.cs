@@ -6,6 +6,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.Rules.Sync;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
@@ -238,7 +239,7 @@ internal static class PromotionRules
 
         // During a pause, an operator must have named this node. The exception is a promotion that has already begun:
         // abandoning it would leave the cluster without a primary.
-        var hasBegun = view.State.Promotion is { Step: PromotionStep.Approved } or { ReplayTarget.IsKnown: true };
+        var hasBegun = view.State.Promotion is { Step: PromotionStep.Approved } or { ReplayTarget.IsKnown: true } || view.State.Leadership.Origin == LockOrigin.EarlyTakeover;
         var mayContinue = hasBegun && !IsAnotherMemberPrimary(view);
         return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || mayContinue);
     }

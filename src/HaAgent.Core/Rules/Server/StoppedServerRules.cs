@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Handover;
@@ -87,7 +88,7 @@ internal static class StoppedServerRules
         return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning);
     }
 
-    private static Decision? WaitIfPaused(NodeView view) => view.IsPaused() ? new Wait(ReasonId.PauseNotRunning) : null;
+    private static Decision? WaitIfPaused(NodeView view) => view.IsPaused() ? new Wait(EarlyTakeoverPolicy.CheckDeposed(view) ?? ReasonId.PauseNotRunning) : null;
 
     private static Decision? ReleaseAfterFailedStart(NodeView view)
     {

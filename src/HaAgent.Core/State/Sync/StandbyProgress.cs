@@ -93,7 +93,7 @@ public sealed record StandbyProgress
     /// <summary>The time of the last probe that was applied.</summary>
     public Instant ProbedAt { get; private init; }
 
-    /// <param name="deposed">The leader that this node has replaced by an early takeover, if any.</param>
+    /// <param name="deposed">The previous leader, if an early takeover has deposed it.</param>
     internal StandbyProgress WithProbe(SqlReading.Answered sql, NodeName deposed = default)
     {
         if (sql.QueriedAt == ProbedAt)

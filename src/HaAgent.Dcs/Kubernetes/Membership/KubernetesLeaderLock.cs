@@ -5,6 +5,7 @@ using HaAgent.Dcs.Kubernetes.State;
 using HaAgent.Dcs.Kubernetes.Storage;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 
 namespace HaAgent.Dcs.Kubernetes.Membership;
@@ -34,7 +35,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         WriteUnlessAsync(
             basis => IsUnchanged(basis, decided) ? null : CheckHolder(basis),
             call,
-            deposed: decided.LeaderName.Value
+            takeover: decided
         );
 
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
@@ -148,20 +149,20 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         return problem is null ? null : LeaseResult.NotHeld(problem);
     }
 
-    /// <param name="deposed">The member whose record the write also marks as expired, or null.</param>
+    /// <param name="takeover">The snapshot whose leader the write also marks as deposed and expired, or null.</param>
     private Task<LeaseResult> WriteUnlessAsync(
         Func<ObjectSnapshot, LeaseResult?> findRefusal,
         DcsCall call,
-        string? deposed = null
+        ClusterState? takeover = null
     ) =>
         store.TransactAsync(
-            async basis => findRefusal(basis) ?? CheckMembership(basis) ?? await WriteAsync(basis, deposed, call),
+            async basis => findRefusal(basis) ?? CheckMembership(basis) ?? await WriteAsync(basis, takeover, call),
             result => result.Outcome == LeaseOutcome.Held,
             error => LeaseResult.Unknown(error.Message),
             call
         );
 
-    private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, string? deposed, DcsCall call)
+    private async Task<LeaseResult> WriteAsync(ObjectSnapshot basis, ClusterState? takeover, DcsCall call)
     {
         var stamp = store.CreateStamp();
         var beginsTenure = !basis.Lock.IsHeldWith(stamp.Lease);
@@ -173,12 +174,19 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
         // The write may take effect without a response, and must then not look like that of another agent.
         ownership.AddOwnLease(stamp.Lease);
 
+        var annotations = CreateRecord(basis, stamp, takeover?.LeaderName.Value);
+        if (takeover is not null)
+        {
+            var deposed = DeposedRecord.WriteTakeover(takeover, store.Options.Self);
+            annotations = new(annotations.Concat(RecordLayout.Of(DcsRecord.Deposed).Write(deposed, store.CreateId())));
+        }
+
         // The other members start their timers when they see the write, which cannot be before it was sent.
         var sentAt = store.Connection.Now;
         await store.WriteAsync(
             basis,
             StateObject.Leader,
-            CreateRecord(basis, stamp, deposed),
+            annotations,
             call,
             CreateSubsets(basis.OwnPod)
         );

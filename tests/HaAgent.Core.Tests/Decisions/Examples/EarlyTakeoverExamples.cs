@@ -38,17 +38,12 @@ internal static class EarlyTakeoverExamples
             "Another synchronous standby has more WAL of the lost host",
             After(Failed).WithSyncStandbys(0, "b", "c").WithPeer("c", Given.DefaultLsn.Value + 1)
         ),
-        Expect<Decision.Fence>(
-            ReasonId.ReplacedByEarlyTakeover,
-            "An operator has given the leader key back to a primary whose successor has written",
-            PrimaryWithKeysOfAnotherLeader()
-                .WithState(s => s.With(new() { Record = new() { Acknowledged = new(new(1), Given.DefaultLsn) } }))
-        ),
-        Expect<Decision.Wait>(
-            ReasonId.Leading,
-            "A cluster has been bootstrapped over the keys of an earlier one",
-            PrimaryWithKeysOfAnotherLeader()
-        ),
+        Expect<Decision.Fence>(ReasonId.ReplacedByEarlyTakeover, "An operator has given the leader key back to a deposed primary", Deposed(Given.Primary())),
+        Expect<Decision.Fence>(ReasonId.ReplacedByEarlyTakeover, "A deposed primary finds the lock free during a pause", Deposed(Given.Primary().Paused().WithoutLeader())),
+        Expect<Decision.Fence>(ReasonId.ReplacedByEarlyTakeover, "A deposed primary cannot be queried", Deposed(Given.Primary().Paused().NotResponding())),
+        Expect<Decision.Wait>(ReasonId.ReplacedByEarlyTakeover, "A deposed primary stays stopped during a pause", Deposed(Given.Stopped("a").WithLeader("b").Paused())),
+        Expect<Decision.Wait>(ReasonId.Leading, "The primary was deposed on another timeline", Deposed(Given.Primary(), timeline: 2)),
+        Expect<Decision.Wait>(ReasonId.Leading, "The primary was deposed before a major upgrade", Deposed(Given.Primary(), systemId: "7000000000000000009")),
         KeepsFollowing(
             "the challenge was answered",
             After(Failed).WithCluster(c => c with { ChallengeVersion = default })
@@ -100,18 +95,10 @@ internal static class EarlyTakeoverExamples
     private static RuleExample KeepsFollowing(string cause, Given given) =>
         Expect<Decision.Wait>(ReasonId.Following, $"There is no early takeover, because {cause}", given);
 
-    private static Given PrimaryWithKeysOfAnotherLeader() =>
-        Given
-            .Primary()
-            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
-            .WithSyncStandbys(0, "c")
-            .WithCluster(c =>
-                c with
-                {
-                    Sync = c.Sync with { Leader = new("b") },
-                    Timelines = TimelineNumbers.None with { Highest = new(2) },
-                }
-            );
+    private static Given Deposed(Given given, uint timeline = 1, string systemId = Given.SystemId) =>
+        given
+            .WithCluster(c => c with { Deposed = [new(new("a"), new(timeline), systemId, Successor: new("b"))] })
+            .With(view => view with { State = StateAfter.Readings(view) });
 
     private static Given After(HostsProbed round, string status = Member.EarlyTakeoverReady) =>
         Change(Given.Replica(), "a", leader => leader with { EarlyTakeover = status })
