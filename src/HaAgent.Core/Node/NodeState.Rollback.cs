@@ -290,6 +290,7 @@ public sealed partial record NodeState
                     isLeading || isCaughtUp ? view.Timeline() : GetLastLeaderTimeline(view, record, cluster),
                 IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
+                AllowsTakeover = view.HasLeaderKey() && cluster.AllowsTakeover && Dcs.Rollback is null,
                 Upstream = GetLastUpstream(view, record),
                 LastingState = record.LastingState.OrNewer(cluster.Operations.State),
                 Acknowledged = AcknowledgedWal.Update(record.Acknowledged, view, cluster),

@@ -72,6 +72,7 @@ public enum ReasonId
     WriteAuthorityExpired,
     LockHeldByOtherMember,
     ReplacedByEarlyTakeover,
+    CommitsDoNotWait,
     LeaderKeyMissing,
     LeaseAboutToExpire,
     LeaseTooShortToStart,

@@ -38,6 +38,7 @@ public static class ReasonText
                 $"demoting self because I do not have the lock and I was a leader: {facts.Node} has it",
             ReplacedByEarlyTakeover =>
                 $"{facts.Node} has deposed this primary in an early takeover, so it may lack commits and can run again only as a standby",
+            CommitsDoNotWait => $"fencing: the DCS is unreachable, a standby may have taken over, and {facts.Text}",
             LeaderKeyMissing => "demoted self because failed to update leader lock in DCS: the key is gone",
             LeaseTooShortToStart =>
                 $"not starting as primary: the lease was not renewed in time and {DescribeExpiry(facts.Deadline, now)}",

@@ -127,6 +127,12 @@ public sealed record ClusterState
 
     public bool IsUnlocked => Leader is null;
 
+    /// <summary>Whether the leader has consented to an early takeover, and has a standby with every commit.</summary>
+    public bool AllowsTakeover =>
+        LeaderMember is { IsReadyForTakeover: true, ObservesTakeover: false }
+        && Sync is { Quorum: 0, Voters.IsEmpty: false }
+        && Sync.Leader == LeaderName;
+
     public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
 
     /// <summary>

@@ -129,6 +129,12 @@ public sealed record Member
     public string? StandbySlot { get; init; }
 
     /// <summary>
+    /// Whether the member's <c>haagent.early_takeover</c> is <c>observe</c> (<c>haagent.observes_takeover</c>). A
+    /// leader that is cut off does not learn of a change to <c>on</c>, and does not expect to be deposed.
+    /// </summary>
+    public bool ObservesTakeover { get; init; }
+
+    /// <summary>
     /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and
     /// the other fields are unknown.
     /// </summary>

@@ -74,6 +74,11 @@ public sealed record NodeRecord
     public SyncState Sync { get; init; } = SyncState.Off;
 
     /// <summary>
+    /// Whether the DCS, as last seen, allowed a standby in <see cref="Sync"/> to take the lock from this node early.
+    /// </summary>
+    public bool AllowsTakeover { get; init; }
+
+    /// <summary>
     /// The member that this replica streamed from under the last leader; null if this node was that leader. In failsafe
     /// mode, a replica that is started while the DCS shows no leader streams from this member again.
     /// </summary>

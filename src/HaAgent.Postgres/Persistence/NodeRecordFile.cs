@@ -110,6 +110,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["dcs_revision"] = record.Dcs.Version.ToNumber(),
             ["standby_config_revision"] = record.StandbyConfigVersion.ToNumber(),
             ["standby_config_lost"] = record.HasLostStandbyConfig,
+            ["allows_takeover"] = record.AllowsTakeover,
             ["sync_leader"] = record.Sync.Leader.ToString(),
             ["sync_quorum"] = record.Sync.Quorum,
             ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
@@ -172,6 +173,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), new(root.GetProperty("dcs_revision").GetInt64())),
             StandbyConfigVersion = new(root.GetInteger("standby_config_revision") ?? 0),
             HasLostStandbyConfig = root.IsTrue("standby_config_lost"),
+            AllowsTakeover = root.IsTrue("allows_takeover"),
             Sync = new(
                 new(ParseString(root.GetProperty("sync_leader"))),
                 root.GetProperty("sync_quorum").GetUInt16(),

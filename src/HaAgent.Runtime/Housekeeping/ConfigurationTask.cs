@@ -26,7 +26,10 @@ internal static class ConfigurationTask
             return null;
         }
 
-        if (EarlyTakeoverPolicy.MustKeepStandbys(view))
+        // Until the DCS has been read, the settings come from bootstrap.dcs or from a cache file that may be outdated.
+        // They could end the wait for the synchronous standbys. So could a local change on a deposed primary.
+        var hasReadDcs = (view.Cluster ?? view.State.Dcs.Last) is not null;
+        if (!hasReadDcs || EarlyTakeoverPolicy.MayBeDeposed(view) || EarlyTakeoverPolicy.MustKeepStandbys(view))
         {
             return null;
         }

@@ -6,6 +6,7 @@ using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Runtime.Housekeeping;
@@ -86,6 +87,7 @@ internal static partial class MemberRecordTask
             HasWriteFault = view.State.WriteHealth.HasFault,
             EarlyTakeover = EarlyTakeoverPolicy.GetStatus(view),
             StandbySlot = EarlyTakeoverPolicy.FindStandbySlot(view),
+            ObservesTakeover = view.Settings.EarlyTakeover == EarlyTakeoverMode.Observe,
             ShortTtl = GetShortTtl(view),
             ShortTimingBlocker = view.Settings.ShortTiming is null
                 ? default

@@ -7,6 +7,7 @@ using HaAgent.Core.Tests.Decisions;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Runtime.Housekeeping;
 
 namespace HaAgent.Core.Tests.Replication;
 
@@ -119,6 +120,29 @@ public class EarlyTakeoverPolicyTests
         Assert.Equal(expected, EarlyTakeoverPolicy.GetStatus(leader));
 
         Member AddSlot(Member member) => member.Name.Value == standby ? member with { StandbySlot = "cdc" } : member;
+    }
+
+    [Fact]
+    public void NoConfigurationIsApplied_BeforeTheDcsWasRead()
+    {
+        var primary = Given.Primary().WithState(_ => new());
+
+        Assert.NotNull(ConfigurationTask.GetIfDue(primary));
+        Assert.Null(ConfigurationTask.GetIfDue(primary.WithDcsUnavailable()));
+    }
+
+    [Theory]
+    [InlineData(Member.EarlyTakeoverReady, false)]
+    [InlineData("there is a logical slot", true)]
+    public void LeaderAppliesReloadWithoutDcs_OnlyIfItHasNotConsented(string status, bool isApplied)
+    {
+        var leader = Leader(sql => sql)
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { EarlyTakeover = status })] })
+            .With(view => view with { State = StateAfter.Readings(view) })
+            .WithSettings(s => s with { ConfigGeneration = 7 })
+            .WithDcsUnavailable();
+
+        Assert.Equal(isApplied, ConfigurationTask.GetIfDue(leader) is not null);
     }
 
     [Fact]

@@ -266,5 +266,6 @@ public sealed class DcsRecordedSampleTests
             HasWriteFault = member.HasWriteFault,
             EarlyTakeover = member.EarlyTakeover,
             StandbySlot = member.StandbySlot,
+            ObservesTakeover = member.ObservesTakeover,
         };
 }

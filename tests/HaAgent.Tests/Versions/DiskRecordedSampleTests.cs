@@ -64,6 +64,7 @@ public sealed class DiskRecordedSampleTests : IDisposable
             HasNewerHistory = true,
             StandbyConfigVersion = new(12),
             HasLostStandbyConfig = true,
+            AllowsTakeover = true,
             Upstream = new(new("b"), "postgres://10.0.0.2:5432/postgres"),
             ClusterTimeline = new(4),
             Dcs = new(ulong.MaxValue, new(17)),

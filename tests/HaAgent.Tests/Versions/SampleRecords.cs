@@ -48,6 +48,7 @@ internal static class SampleRecords
         HasWriteFault = true,
         EarlyTakeover = Member.EarlyTakeoverReady,
         StandbySlot = "west",
+        ObservesTakeover = true,
     };
 
     /// <summary>Also has the fields that are only displayed.</summary>

@@ -91,6 +91,32 @@ internal static class EarlyTakeoverPolicy
         && suspicion.First.Leader == view.Self
         && view.Authority is not (WriteAuthority.FailsafePromises or WriteAuthority.Pause);
 
+    /// <summary>Returns whether this leader has consented to a takeover, and would not learn of one now.</summary>
+    public static bool MayBeDeposed(NodeView view)
+    {
+        // A restarted agent that has lost its node record does not know whether it has consented.
+        var mayHaveConsented = view.State.Data.Record is { SystemIdentifier.Length: > 0 } record
+            ? record.AllowsTakeover
+            : view.Settings.EarlyTakeover == EarlyTakeoverMode.On;
+        var isCutOff = view.IsDcsUnavailable() || view.State is { Suspicion.RoundsWithoutDcs: > 0 } or { Leadership.IsRenewalUnconfirmed: true };
+        return mayHaveConsented && isCutOff && view.State.Leadership.Authority is not WriteAuthority.FailsafePromises;
+    }
+
+    /// <summary>Describes why the primary could acknowledge a commit that a standby in <c>/sync</c> lacks.</summary>
+    public static string? FindCommitObstacle(NodeView view, SqlReading.Answered sql, SyncState sync)
+    {
+        if (view.State.Server.CommitsLocallyByDefault || sql.HasLocalCommitOverride)
+        {
+            return "synchronous_commit is local or off for the server, a role or a database";
+        }
+
+        var awaitsEveryVoter =
+            SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames) is { RequiredCount: > 0 } awaited
+            && awaited.RequiredCount >= awaited.Names.Length
+            && !sync.Voters.Except(awaited.Names, StringComparer.OrdinalIgnoreCase).Any();
+        return awaitsEveryVoter ? null : "there is no synchronous standby that every commit waits for";
+    }
+
     /// <summary>Checks that no takeover has deposed this member as the primary of its current timeline.</summary>
     public static Reason? CheckDeposed(NodeView view)
     {
@@ -148,22 +174,8 @@ internal static class EarlyTakeoverPolicy
             return $"{view.Self} does not respond as a primary";
         }
 
-        if (view.State.Server.CommitsLocallyByDefault || sql.HasLocalCommitOverride)
-        {
-            return "synchronous_commit is local or off for the server, a role or a database";
-        }
-
-        if (FindSlotObstacle(sql, cluster) is { } slotObstacle)
-        {
-            return slotObstacle;
-        }
-
-        var awaited = view.State.Replication.ParsedNames;
-        var awaitsEveryVoter =
-            awaited.RequiredCount == awaited.Names.Length
-            && !sync.Voters.Except(awaited.Names, StringComparer.OrdinalIgnoreCase).Any();
-        return sync is { Quorum: 0, Voters.IsEmpty: false } && sync.Leader == view.Self && awaitsEveryVoter
-            ? null
+        return sync is { Quorum: 0, Voters.IsEmpty: false } && sync.Leader == view.Self
+            ? FindCommitObstacle(view, sql, sync) ?? FindSlotObstacle(sql, cluster)
             : "there is no synchronous standby";
     }
 

@@ -45,7 +45,7 @@ internal static class EarlyTakeoverRules
         }
 
         var facts = new Facts { Node = cluster.LeaderName };
-        if (view.Settings.EarlyTakeover != EarlyTakeoverMode.On)
+        if (view.Settings.EarlyTakeover != EarlyTakeoverMode.On || !cluster.AllowsTakeover)
         {
             return new Wait(new Reason(ReasonId.EarlyTakeoverObserved, facts));
         }

@@ -7,6 +7,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.State.Lease;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 
@@ -24,6 +25,9 @@ internal static class FencingRules
     private const string RestartWithoutCommands =
         "PostgreSQL will be restarted without restore_command and recovery_end_command";
 
+    /// <summary>The DCS is unavailable to a restarted agent until the first read, which gets this much time.</summary>
+    private static readonly TimeSpan FirstDcsReadTime = TimeSpan.FromSeconds(2);
+
     public static readonly ImmutableArray<Rule> All =
     [
         new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
@@ -40,6 +44,7 @@ internal static class FencingRules
         ),
         Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
         new("F36", "Fence a primary that an early takeover has deposed, even during a pause.", FenceIfDeposed),
+        new("F38", "Fence a primary that may have been deposed if its commits no longer wait for the standbys.", FenceIfCommitsDoNotWait),
         Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
         Rule.Automatic(
             "F45",
@@ -119,6 +124,21 @@ internal static class FencingRules
         // A deposed member may win a later election, because its promotion starts a new timeline.
         var continuesTimeline = IsSubjectToFencing(view) && !view.IsReplica() && !view.State.Server.IsPromotionIssued;
         return continuesTimeline && EarlyTakeoverPolicy.CheckDeposed(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
+
+    private static Decision? FenceIfCommitsDoNotWait(NodeView view)
+    {
+        var isAtRisk = IsSubjectToFencing(view) && EarlyTakeoverPolicy.MayBeDeposed(view);
+        var foundAt = (view.Postgres.Process as ServerProcess.Running)?.Since;
+        var awaitsFirstRead = view.State.Dcs.Last is null && view.At < foundAt + FirstDcsReadTime;
+        if (!isAtRisk || awaitsFirstRead || view.Sql() is not { InRecovery: false } sql)
+        {
+            return null;
+        }
+
+        return EarlyTakeoverPolicy.FindCommitObstacle(view, sql, view.State.Data.Record.Sync) is { } obstacle
+            ? new Fence(view.At, new Reason(ReasonId.CommitsDoNotWait, new Facts { Text = obstacle }))
+            : null;
     }
 
     private static Decision? FenceIfLeaderKeyGone(NodeView view)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Server;
 using HaAgent.Core.State.Sync;
@@ -241,6 +242,12 @@ internal static class SyncPolicy
     /// </remarks>
     public static TimeSpan? GetProbeInterval(NodeView view)
     {
+        // Only a probe shows that the commits no longer wait, and each commit until then may be lost.
+        if (view.IsPrimary() && EarlyTakeoverPolicy.MayBeDeposed(view))
+        {
+            return FastProbeInterval;
+        }
+
         if (!view.Settings.Sync.IsOn || !view.HasLease() || view.Sql() is not { } sql)
         {
             return null;

@@ -4,6 +4,7 @@ using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
@@ -44,6 +45,16 @@ internal static class EarlyTakeoverExamples
         Expect<Decision.Wait>(ReasonId.ReplacedByEarlyTakeover, "A deposed primary stays stopped during a pause", Deposed(Given.Stopped("a").WithLeader("b").Paused())),
         Expect<Decision.Wait>(ReasonId.Leading, "The primary was deposed on another timeline", Deposed(Given.Primary(), timeline: 2)),
         Expect<Decision.Wait>(ReasonId.Leading, "The primary was deposed before a major upgrade", Deposed(Given.Primary(), systemId: "7000000000000000009")),
+        Expect<Decision.Wait>(ReasonId.EarlyTakeoverObserved, "The takeover was turned on after the leader had been cut off", Change(After(Failed), "a", leader => leader with { ObservesTakeover = true })),
+        StopsWhenCutOff("for no standby", sql => sql with { SynchronousStandbyNames = "" }),
+        StopsWhenCutOff("for another standby", sql => sql with { SynchronousStandbyNames = "c" }),
+        StopsWhenCutOff("for any standby", sql => sql with { SynchronousStandbyNames = "ANY 1 (b,c)" }),
+        StopsWhenCutOff("for a wildcard", sql => sql with { SynchronousStandbyNames = "*" }),
+        StopsWhenCutOff("only for the local disk", sql => sql with { SynchronousCommit = "local" }),
+        StopsWhenCutOff("only for some roles", sql => sql with { HasLocalCommitOverride = true }),
+        Expect<Decision.Wait>(ReasonId.DcsUnavailable, "The commits of a leader that is cut off still wait", CutOff(sql => sql)),
+        Expect<Decision.Wait>(ReasonId.DcsUnavailable, "A leader that has not consented is cut off, and its commits do not wait", CutOff(sql => sql with { HasLocalCommitOverride = true }, status: "there is a logical slot")),
+        Expect<Decision.Wait>(ReasonId.FailsafeActive, "The commits do not wait, but all members have promised not to take over", CutOff(sql => sql with { HasLocalCommitOverride = true }).WithFailsafeAuthority(TimeSpan.Zero)),
         KeepsFollowing(
             "the challenge was answered",
             After(Failed).WithCluster(c => c with { ChallengeVersion = default })
@@ -94,6 +105,20 @@ internal static class EarlyTakeoverExamples
 
     private static RuleExample KeepsFollowing(string cause, Given given) =>
         Expect<Decision.Wait>(ReasonId.Following, $"There is no early takeover, because {cause}", given);
+
+    private static RuleExample StopsWhenCutOff(string awaited, Func<SqlReading.Answered, SqlReading.Answered> change) =>
+        Expect<Decision.Fence>(ReasonId.CommitsDoNotWait, $"A leader that has consented is cut off, and its commits wait {awaited}", CutOff(change));
+
+    private static Given CutOff(Func<SqlReading.Answered, SqlReading.Answered> change, string status = Member.EarlyTakeoverReady)
+    {
+        var leader = Change(Given.Primary(), "a", member => member with { EarlyTakeover = status });
+        return ChangeSql(leader.WithSyncStandbys(0, "b"), sql => change(sql with { SynchronousStandbyNames = "b" }))
+            .With(view => view with { State = StateAfter.Readings(view) })
+            .WithDcsUnavailable();
+    }
+
+    private static Given ChangeSql(Given given, Func<SqlReading.Answered, SqlReading.Answered> change) =>
+        given.With(view => view with { Postgres = view.Postgres with { Sql = change((SqlReading.Answered)view.Postgres.Sql) } });
 
     private static Given Deposed(Given given, uint timeline = 1, string systemId = Given.SystemId) =>
         given
